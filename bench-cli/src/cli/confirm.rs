@@ -62,7 +62,7 @@ pub struct ConfirmArgs {
 /// Reruns the recommended configurations and writes `confirm.md`. Exits with 1 if a run exceeds a limit.
 pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let recorded = read(&args.csv)?;
-    let limits = args.limits.for_series(&Series::group(&recorded.records), recorded.spec.as_ref());
+    let limits = args.limits.for_runs(&recorded.records, recorded.spec.as_ref());
     let recommended = confirm::recommended(&recorded, &limits)?;
     let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name("confirm"));
     let itself = "the sweep that recommends, which cannot confirm itself";

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_report::markdown::escape;
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
 use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required};
 use bench_test::out;
@@ -28,7 +28,8 @@ pub(super) struct FailIfArgs {
     ///
     /// The exit status is then 3, or 4 if runs or values are missing. The condition is about the median of each
     /// configuration, or about each run: 'every:stable_max_ms > 600'. It may name any fixed column of sweep.csv.
-    /// `unmet` is true if no configuration meets the limits in all of its runs. Repeatable.
+    /// `unmet` is true if no configuration meets the limits in all of its runs, and `unmet-anywhere` if that is so for
+    /// some combination of settings, such as one of several node counts. Repeatable.
     #[arg(long = "fail-if", id = "fail_if", value_name = "CONDITION")]
     conditions: Vec<Condition>,
 }
@@ -51,8 +52,9 @@ impl FailIfArgs {
         adjust: impl FnOnce(GatedSweep<'_>) -> GatedSweep<'_>,
     ) -> Option<Gate> {
         self.given().then(|| {
-            let limits = limits.for_series(&Series::group(&sweep.records), sweep.spec.as_ref());
-            gate::conditions(&adjust(GatedSweep::new(&name(sweep), sweep)), &self.conditions, &limits)
+            let limits = limits.for_runs(&sweep.records, sweep.spec.as_ref());
+            let conclusions = conclude(&sweep.records, View::new(&limits));
+            gate::conditions(&adjust(GatedSweep::new(&name(sweep), sweep)), &self.conditions, &conclusions)
         })
     }
 }

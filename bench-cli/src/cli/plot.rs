@@ -6,10 +6,10 @@ use std::process::ExitCode;
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
 use bench_report::plot::page::Page;
-use bench_report::plot::rename::{self, Rename};
-use bench_report::plot::{Content, Recommended, page};
+use bench_report::plot::rename::Rename;
+use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, markdown, plot};
-use bench_sweep::analysis::{FitRange, Series};
+use bench_sweep::analysis::FitRange;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
@@ -23,7 +23,7 @@ use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs, SubsetArgs};
 use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, LATENCY_FIT};
-use super::output::files::{Outputs, content_of, draw_figures, figures_folder, write_all, write_picture};
+use super::output::files::{Outputs, draw_figures, figures_folder, write_all, write_picture};
 use super::{compare, output};
 
 /// Redraw the plots and the report of a sweep
@@ -127,7 +127,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         UsageError::new("--fail-on-regression and --subset compare sweeps; give the CSV of a second one")
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
-    let page = args.paper.page()?.fitted_to(args.formats.fit_range());
+    let page = args.paper.page()?;
     if args.paper.given() && args.formats.given() {
         errln!("warning: --format has no effect on figures for a paper; give it in a command of its own");
     }
@@ -158,39 +158,30 @@ fn redraw(
     let outputs = Outputs::next_to(csv);
     let typed = args.axis.resolve(records.iter().map(|record| &record.run))?;
     let axis = typed.or_else(|| spec.as_ref()?.axis.clone());
-    let limits = args.limits.for_series(&Series::group(records), spec.as_ref());
+    let limits = args.limits.for_runs(records, spec.as_ref());
     let sweep = Sweep { records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
-    let analysis = sweep.analyse(args.formats.fit_range());
-    let mut series = analysis.series().to_vec();
-    rename::apply(&args.paper.rename, &mut series)?;
-    let mut on_words = axis.as_ref().and_then(|axis| Series::group_on_words(axis, records));
-    if let Some(series) = on_words.as_mut() {
-        // A rename of one of the words has no effect here, and is valid all the same.
-        args.paper.rename.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
-    }
-    let on_words = on_words.as_deref();
+    let conclusions = sweep.conclude(args.formats.fit_range());
+    let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
     if is_table {
-        out!("{}", markdown::medians(&series, &limits));
+        out!("{}", markdown::medians(&conclusions));
     } else {
-        output::print(sweep, &analysis, &outputs.folder, extent);
+        output::print(&conclusions, spec.as_ref(), &outputs.folder, extent);
     }
     ensure!(
         records.iter().any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} passed",
         csv.display()
     );
-    let recommended = Recommended::all(&series, &limits);
-    let content = Content { series: &series, limits: &limits, recommended: &recommended, page };
     match &args.output {
         Some(file) => {
-            write_picture(&args.draw(content, on_words)?, file)?;
+            write_picture(&figures.draw(args.plot.as_deref().unwrap_or(LATENCY_FIT))?, file)?;
             outln!("drew {}", file.display());
         }
-        None if args.paper.given() => draw_figures(content, on_words, &outputs)?,
+        None if args.paper.given() => draw_figures(&figures, &outputs)?,
         None => {
-            let written = write_all(sweep, &analysis, &outputs, &args.formats, Plots::Drawn)?;
+            let written = write_all(sweep, &conclusions, &outputs, &args.formats, Plots::Drawn)?;
             // The table is all that is printed, so that it can be redirected into a file.
             if !is_table {
                 written.print(extent);
@@ -198,16 +189,6 @@ fn redraw(
         }
     }
     Ok(())
-}
-
-impl PlotArgs {
-    /// Draws the plot selected by `--plot`, and returns its SVG.
-    fn draw(&self, content: Content<'_>, on_words: Option<&[Series<'_>]>) -> anyhow::Result<String> {
-        let wanted = self.plot.as_deref().unwrap_or(LATENCY_FIT);
-        let picture = plot::PLOTS.iter().find(|(name, ..)| *name == wanted);
-        let (_, _, draw) = picture.with_context(|| format!("there is no plot {wanted}"))?;
-        draw(content_of(wanted, content, on_words))
-    }
 }
 
 /// Compares sweeps and draws them into one plot.

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::advice::{Assessed, NextSweep, PROOF, Verdict};
-use bench_sweep::analysis::crossing::Crossing;
-use bench_sweep::analysis::warning::ignores_timeout;
-use bench_sweep::analysis::{Advice, Analysis, Metric, Series};
+use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
+use bench_sweep::analysis::{Advice, Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
+
+pub use crate::compat::answers;
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
 pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
@@ -38,65 +39,52 @@ pub struct Described<'a> {
     pub folder: Option<&'a str>,
 }
 
-/// Returns an answer for each of `limits` and each combination of settings. `sweep` is the measured sweep, if
-/// its spec is known.
-pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described<'_>>) -> Vec<Answer> {
-    let mut combinations = Series::by_settings(series);
-    // The heading already names the settings, so drop them from the series names.
-    combinations.iter_mut().flatten().for_each(|one| one.name.clone_from(&one.subject));
+/// Returns an answer for each decision. `sweep` is the measured sweep, if its spec is known.
+#[doc(hidden)]
+pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<Answer> {
     // Follow-up commands need `--limit`, unless the limits are those of the challenges, which apply by
     // default to runs with the challenge settings.
-    let is_implied =
-        sweep.is_none_or(|sweep| sweep.spec.limits.is_empty()) && limits == Series::challenges(series);
-    let asked = if is_implied { &[][..] } else { limits };
-    let answers_for =
-        |limits| combinations.iter().map(move |series| Answer::new(series, limits, sweep, asked));
-    limits.iter().flat_map(answers_for).collect()
-}
-
-/// Returns the one command that a brief summary suggests: for limits that no configuration meets yet, or else to
-/// decide a cheaper configuration that is unclear.
-#[doc(hidden)]
-pub fn next_command(
-    series: &[Series<'_>],
-    limits: &[Limits],
-    sweep: Option<Described<'_>>,
-) -> Option<String> {
-    let combinations = Series::by_settings(series);
-    let has_contender = |limits: &Limits| {
-        let of = |series: &Vec<Series<'_>>| {
-            Advice::on(series, *limits).contender(series, Metric::MsgsPerOp).is_some()
-        };
-        combinations.iter().map(of).collect::<Vec<bool>>()
+    let is_implied = sweep.is_none_or(|sweep| sweep.spec.limits.is_empty())
+        && conclusions.limits() == Series::challenges(conclusions.series());
+    let asked = if is_implied { &[][..] } else { conclusions.limits() };
+    let answer = |(scenario, decision): (&Scenario<'_>, &Decision<'_>)| {
+        let mut answer = Answer::new(scenario.series(), decision, sweep, asked);
+        // The settings are not for `tune` to choose.
+        let tune = sweep.filter(|_| conclusions.scenarios().len() == 1).and_then(|sweep| tune_command(decision, sweep));
+        answer.next.extend(tune.map(|command| ("To search up to the limit".to_owned(), command)));
+        answer
     };
-    let all = answers(series, limits, sweep).into_iter().zip(limits.iter().flat_map(has_contender));
-    let open =
-        all.filter(|(answer, has_contender)| (!answer.is_met || *has_contender) && !answer.next.is_empty());
-    open.min_by_key(|(answer, _)| answer.is_met).map(|(mut answer, _)| answer.next.remove(0).1)
+    conclusions.decisions().map(answer).collect()
 }
 
-/// Returns the `tune` command that searches between the first recommendation and the limit that its line meets. Returns
-/// `None` if little is to be gained, or the sweep has several settings, which are not for `tune` to choose.
+/// Returns the one command that a brief summary suggests: if no limits are met yet, or else to decide a cheaper
+/// configuration.
 #[doc(hidden)]
-pub fn tune_command(analysis: &Analysis<'_>, limits: &[Limits], sweep: Described<'_>) -> Option<String> {
-    const MIN_GAIN: f64 = 1.1;
-    let series = analysis.series();
-    let folder = sweep.folder.filter(|_| Series::by_settings(series).len() == 1)?;
-    limits.iter().find_map(|limits| {
-        let advice = Advice::on(series, *limits);
-        let (best, (_, crossing)) = (advice.best(Metric::MsgsPerOp)?, Crossing::of(analysis, &advice)?);
-        // If messages have stopped falling, a longer timeout is of no use.
-        let is_last = advice.meeting().all(|one| one.series != best.series || one.x <= best.x);
-        let mut words = [PROGRAM, "tune", "--spec", folder].map(str::to_owned).to_vec();
-        if !crossing.is_inside {
-            let beyond = (MIN_GAIN * crossing.timeout_ms).round();
-            words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
-        }
-        words.extend(
-            Limits::flags(&[*limits]).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]),
-        );
-        (is_last && crossing.timeout_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
+pub fn next_command(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
+    let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());
+    let mut answers = conclusions.decisions().zip(all(conclusions, sweep));
+    answers.find_map(|((_, decision), answer)| {
+        let is_open = decision.contender().is_some() || matches!(decision.choice(), Choice::Undecided(_));
+        answer.next.into_iter().next().filter(|_| is_open || !is_any_met).map(|(_, command)| command)
     })
+}
+
+/// Returns the `tune` command that searches between the recommendation and the limit that its line meets. Returns
+/// `None` if little is to be gained.
+fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
+    const MIN_GAIN: f64 = 1.1;
+    let Choice::Best(Candidate { assessed: best, .. }) = decision.choice() else { return None };
+    let (_, crossing) = decision.crossing()?;
+    // If messages have stopped falling, a longer timeout is of no use.
+    let is_last = decision.advice().meeting().all(|one| one.series != best.series || one.x <= best.x);
+    let mut words = [PROGRAM, "tune", "--spec", sweep.folder?].map(str::to_owned).to_vec();
+    if !crossing.is_inside {
+        let beyond = (MIN_GAIN * crossing.timeout_ms).round();
+        words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
+    }
+    let flags = Limits::flags(&[*decision.limits()]);
+    words.extend(flags.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]));
+    (is_last && crossing.timeout_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
 }
 
 impl Answer {
@@ -115,19 +103,18 @@ impl Answer {
         })
     }
 
-    /// Builds the answer for series that share their settings. `asked` holds the limits that follow-up
-    /// commands pass to `--limit`.
-    fn new(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
-        let advice = Advice::on(series, *limits);
-        let mut findings = best(&advice);
-        if advice.recommended().iter().any(|best| ignores_timeout(series, &best.assessed.series)) {
-            findings = vec![NO_RECOMMENDATION.to_owned()];
-        }
-        let contender = advice.contender(series, Metric::MsgsPerOp);
-        findings.extend(contender.map(|one| format!("fewer messages, but undecided: {}", describe(one))));
-        findings.extend(series.iter().map(|series| verdict_ranges(&advice, series)));
+    /// Describes a decision among `series`. `asked` holds the limits that follow-up commands pass to `--limit`.
+    fn new(series: &[Series<'_>], decision: &Decision<'_>, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
+        let (advice, limits, contender) = (decision.advice(), decision.limits(), decision.contender());
+        let mut findings = match decision.choice() {
+            Choice::Indifferent => vec![NO_RECOMMENDATION.to_owned()],
+            _ => best(advice),
+        };
+        findings.extend(contender.map(|one| format!("fewer messages, but undecided: {}", describe(&one.assessed))));
+        findings.extend(decision.crossing().map(|(name, crossing)| format!("{name}: {crossing}")));
+        findings.extend(series.iter().map(|series| verdict_ranges(advice, series)));
         let decide = contender.and_then(|one| {
-            Some((format!("To decide {}", one.configuration()), deciding_command(one, series, sweep, asked)?))
+            Some((format!("To decide {}", one.assessed.configuration()), deciding_command(one, sweep, asked)?))
         });
         let next = advice.next.iter().filter_map(|next| {
             let series = series.iter().find(|series| series.name == next.series)?;
@@ -136,14 +123,14 @@ impl Answer {
                 command(next, series, sweep, asked)?,
             ))
         });
-        let settings = series.first().map(|series| series.settings.as_str()).unwrap_or_default();
+        let settings = decision.other_settings();
         let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
         let runs = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
         let disclaimer = limits.disclaimer(runs).map(|text| format!(" (this is {text})")).unwrap_or_default();
         Answer {
             question: format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}"),
             findings,
-            is_met: advice.meeting().next().is_some(),
+            is_met: decision.is_met(),
             next: decide.into_iter().chain(next).collect(),
         }
     }
@@ -171,12 +158,11 @@ fn command(
 
 /// Returns the command that repeats an unclear configuration often enough for a verdict.
 fn deciding_command(
-    unclear: &Assessed,
-    series: &[Series<'_>],
+    unclear: &Candidate<'_>,
     sweep: Option<Described<'_>>,
     limits: &[Limits],
 ) -> Option<String> {
-    let runs: Vec<&RunSpec> = unclear.runs(series).into_iter().map(|record| &record.run).collect();
+    let runs: Vec<&RunSpec> = unclear.runs.iter().map(|record| &record.run).collect();
     let mut like =
         SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs).or_else(|| runs.first()?.as_fixed_sweep())?;
     like.grid.repetitions = PROOF as u32;
@@ -293,7 +279,7 @@ mod tests {
         let last: Vec<&str> = table.rows.iter().filter_map(|row| row.last()).map(String::as_str).collect();
         assert_eq!(last, ["passed", "undecided", "failed"]);
         let answer = &answers(&series, &limits, None)[0];
-        assert_eq!(answer.findings[2], "hub: passed at 100 ms; undecided at 380 ms; failed at 800 ms");
+        assert_eq!(answer.findings.last().unwrap(), "hub: passed at 100 ms; undecided at 380 ms; failed at 800 ms");
     }
 
     #[test]

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::analysis::metric::Metric;
 use bench_sweep::record::columns::{self, Cell};
 use bench_sweep::record::parameter_columns::ParameterColumns;
@@ -30,10 +30,10 @@ struct Entry {
 }
 
 /// Renders the medians of each configuration, and the share of its runs that failed.
-pub fn json(records: &[RunRecord]) -> anyhow::Result<String> {
+pub fn json(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
     let mut runs: HashMap<String, Vec<&RunRecord>> = HashMap::new();
     let mut names = Vec::new();
-    for record in Series::group(records).into_iter().flat_map(|series| series.records) {
+    for &record in conclusions.by_default_axis().iter().flat_map(|series| &series.records) {
         let name = configuration(record);
         runs.entry(name.clone()).or_default().push(record);
         names.push(name);
@@ -71,15 +71,10 @@ fn configuration(record: &RunRecord) -> String {
 fn entries(name: &str, runs: &[&RunRecord]) -> Vec<Entry> {
     let ok = runs.iter().filter(|run| run.is_ok()).count();
     let extra = format!("{ok} of {} runs ok", runs.len());
-    let latency = if runs[0].settings().workload.has_stable_latencies() { "stable" } else { "op" };
-    let median = |metric: Metric| {
-        let Spread { median, min, max } = Spread::of(runs.iter().filter_map(|run| metric.of(run)))?;
-        let (column, unit) = match metric {
-            Metric::MsgsPerOp => ("msgs_per_op".to_owned(), "msgs/op"),
-            Metric::P50 => (format!("{latency}_p50_ms"), "ms"),
-            Metric::P95 => (format!("{latency}_p95_ms"), "ms"),
-            Metric::Max => (format!("{latency}_max_ms"), "ms"),
-        };
+    let median = |metric: &MetricDef| {
+        let Spread { median, min, max } = metric.spread(runs.iter().copied())?;
+        let column = metric.column(runs[0].settings().workload).name;
+        let unit = if metric.unit.is_empty() { metric.label } else { metric.unit };
         let range = (min < max).then(|| format!("{} to {}", rounded(min), rounded(max)));
         Some(Entry {
             name: format!("{name}: {column}"),
@@ -96,7 +91,7 @@ fn entries(name: &str, runs: &[&RunRecord]) -> Vec<Entry> {
         range: None,
         extra: extra.clone(),
     };
-    Metric::ALL.into_iter().filter_map(median).chain([failed]).collect()
+    Metric::ALL.map(Metric::def).into_iter().filter_map(median).chain([failed]).collect()
 }
 
 /// Rounds to four decimals, since the action shows every digit.
@@ -106,6 +101,7 @@ fn rounded(value: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::analysis::{View, conclude};
     use bench_sweep::examples::{example, failed};
     use bench_sweep::record::Status;
     use bench_test::options::value::Value;
@@ -113,7 +109,7 @@ mod tests {
     use super::*;
 
     fn values(records: &[RunRecord]) -> Vec<(String, f64)> {
-        let text = json(records).unwrap();
+        let text = json(&conclude(records, View::new(&[]))).unwrap();
         assert!(is_own(&text));
         let entries: Vec<serde_json::Value> = serde_json::from_str(&text).unwrap();
         assert!(entries.iter().all(|entry| entry["unit"].is_string()), "{text}");

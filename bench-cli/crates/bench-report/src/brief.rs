@@ -1,21 +1,19 @@
 //! The short summary of a sweep, sized for a terminal of 24 lines. [`summary`] has the full tables.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_sweep::analysis::conclusions::{Choice, Curve, Row};
 use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Advice, Analysis, Metric, Series, Warning};
-use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::Limits;
-use bench_test::output::sheet::Sheet;
+use bench_sweep::analysis::{Conclusions, Warning};
+use bench_sweep::stats::median::Spread;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
 
 pub use crate::compat::brief_text as text;
 use crate::headlines::{self, Lines};
-use crate::{Sweep, columns, failures, summary};
+use crate::{columns, failures, summary};
 
 const MAX_ROWS: usize = 12;
 const MAX_FAILURE_REASONS: usize = 2;
@@ -23,133 +21,95 @@ const MAX_FAILURE_REASONS: usize = 2;
 pub const WIDEST: usize = 100;
 
 /// Formats the short summary for a terminal of `width` columns. It has the medians of up to twelve
-/// configurations, the latency fits, a recommendation for each set of limits, and the failures. Log paths are
-/// prefixed with `directory`.
+/// configurations, the fits with their cause, warnings, failures, and last the recommendations. Log paths are prefixed
+/// with `directory`.
 #[doc(hidden)]
-pub fn render(
-    Sweep { records, limits, .. }: Sweep<'_>,
-    analysis: &Analysis<'_>,
-    directory: &Path,
-    width: usize,
-) -> String {
-    let series = analysis.series();
-    let by_timeout = Series::group(records);
-    let (mut sheet, all) = points(series, limits, &recommended(&by_timeout, limits));
-    columns::narrow(&mut sheet, width.min(WIDEST));
-    let shown = sheet.rows.len();
-    let mut text = sheet.text(0, width.min(WIDEST)) + "\n";
-    if shown < all {
-        let _ = writeln!(text, "{shown} of {all} configurations; all are in summary.md, or with -v");
-    }
-    let _ = writeln!(text, "medians, latencies in ms");
-    fits(&mut text, analysis, width);
-    let mut verdicts = String::new();
-    for limits in limits {
-        verdicts.extend(
-            headlines::recommendation(&by_timeout, analysis, limits).iter().map(|line| wrapped(line, width)),
-        );
-        if let Some(disclaimer) = limits.disclaimer(records.iter().map(RunRecord::settings)) {
-            verdicts += &wrapped(&format!("  this is {disclaimer}"), width);
-        }
-    }
-    // If the limits are missed, print the verdict last. Output that ends with the number of ok runs would look like a
-    // success.
-    let is_missed = !limits.is_empty() && limits.iter().all(|limits| is_missed(records, limits));
-    if !is_missed {
-        text += &std::mem::take(&mut verdicts);
-    }
-    warnings(&mut text, analysis, width);
-    if is_missed {
-        let valid = records.iter().filter(|record| record.is_ok()).count();
-        let _ = writeln!(text, "{valid} of {} passed", count(records.len(), "run"));
-    } else if let Some(all) = failures::ok_rates(series).first() {
-        let _ = writeln!(text, "{all}");
-    }
-    failures::write(&mut text, records, directory, width, MAX_FAILURE_REASONS);
-    text + &verdicts
+pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
+    let mut text = table(conclusions, width.min(WIDEST));
+    text.extend(fits(conclusions).iter().chain(&warnings(conclusions)).map(|line| wrapped(line, width)));
+    failures::write(&mut text, conclusions.records(), directory, width, MAX_FAILURE_REASONS);
+    text.extend(headlines::recommendations(conclusions).iter().map(|line| wrapped(line, width)));
+    text
 }
 
-/// Returns whether `limits` are missed: no configuration passes, and at least one run reached a limit. The
-/// second condition excludes sweeps that merely have too few repetitions to pass.
-fn is_missed(records: &[RunRecord], limits: &Limits) -> bool {
-    records.iter().any(|record| limits.are_exceeded_by(record))
-        && Advice::on(&Series::group(records), *limits).meeting().next().is_none()
-}
-
-/// Returns a run of each configuration that a recommendation names.
-fn recommended<'a>(series: &[Series<'a>], limits: &[Limits]) -> Vec<&'a RunRecord> {
-    let named = |limits: &Limits| {
-        let advice = Advice::on(series, *limits);
-        let both = [advice.best(Metric::MsgsPerOp), advice.contender(series, Metric::MsgsPerOp)];
-        both.map(|one| one?.runs(series).first().copied())
-    };
-    limits.iter().flat_map(named).flatten().collect()
-}
-
-/// Returns the table of medians, cut to [`MAX_ROWS`], and the number of rows before the cut.
-fn points(series: &[Series<'_>], limits: &[Limits], recommended: &[&RunRecord]) -> (Sheet, usize) {
-    let mut sheet = summary::points(series, limits, summary::median);
+/// Formats the table of medians, cut to [`MAX_ROWS`], with its caption.
+fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
+    let mut sheet = summary::medians(conclusions, summary::median);
     sheet.remove(summary::ABOVE_MODEL);
-    let names: Vec<String> = sheet.rows.iter().map(|row| row[0].clone()).collect();
-    columns::split_parameters(&mut sheet, series);
-    let first_verdict = sheet.header.len() - limits.len();
-    // Prefer adjacent rows of a series whose verdicts differ: they show where a limit is crossed.
-    let differ = |index: usize, pair: &[Vec<String>]| {
-        names[index] == names[index + 1] && pair[0][first_verdict..] != pair[1][first_verdict..]
+    columns::split_parameters(&mut sheet, conclusions.series());
+    let (all, shown) = (sheet.rows.len(), shown_rows(conclusions));
+    sheet.rows = shown.iter().map(|&index| std::mem::take(&mut sheet.rows[index])).collect();
+    columns::narrow(&mut sheet, width);
+    let rows = conclusions.curves().iter().flat_map(Curve::rows);
+    let mut caption = match Spread::of(rows.map(|row| row.point.ok as f64)) {
+        Some(Spread { max: ..=1.0, .. }) => "Times are in ms.".to_owned(),
+        Some(Spread { min, max, .. }) if min == max => {
+            format!("Each figure is the median of {}. Times are in ms.", count(max as usize, "run"))
+        }
+        _ => "Each figure is the median of the correct runs. Times are in ms.".to_owned(),
     };
-    let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(index, pair)| differ(*index, pair));
-    let boundaries: BTreeSet<usize> = boundaries.flat_map(|(index, _)| [index, index + 1]).collect();
-    let boundaries: Vec<usize> = boundaries.into_iter().collect();
-    let rows = series.iter().flat_map(|one| one.by_x().into_iter().map(move |point| (one, point.x)));
-    let is_recommended = |run: &RunRecord| recommended.iter().any(|other| std::ptr::eq(run, *other));
-    let mut kept: BTreeSet<usize> = (0..)
-        .zip(rows)
-        .filter(|(_, (one, x))| one.at(*x).any(is_recommended))
-        .map(|(index, _)| index)
-        .collect();
-    let chosen = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
-    let all = sheet.rows.len();
-    for index in chosen.chain(evenly_spaced(all, MAX_ROWS)) {
+    if shown.len() < all {
+        caption = format!("{} of {all} configurations; all are in summary.md, or with -v\n{caption}", shown.len());
+    }
+    format!("{}\n{caption}\n", sheet.text(0, width))
+}
+
+/// Chooses up to [`MAX_ROWS`] rows: the recommended ones, then neighbours whose verdicts differ, since they show where
+/// a limit is crossed, and then any.
+fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
+    let named = conclusions.decisions().flat_map(|(_, decision)| match decision.choice() {
+        Choice::Best(one) | Choice::Undecided(one) => [Some(one), decision.contender()],
+        Choice::Indifferent | Choice::None => [None; 2],
+    });
+    let named: Vec<_> = named.flatten().map(|one| &one.runs[0].run).collect();
+    let curves = conclusions.curves().iter().enumerate();
+    let rows: Vec<(usize, &Row<'_>)> =
+        curves.flat_map(|(index, curve)| curve.rows().iter().map(move |row| (index, row))).collect();
+    let recommended = (0..rows.len()).filter(|&index| rows[index].1.runs.iter().any(|one| named.contains(&&one.run)));
+    let is_boundary = |&index: &usize| rows[index - 1].0 == rows[index].0 && rows[index - 1].1.verdicts != rows[index].1.verdicts;
+    let boundaries: BTreeSet<usize> = (1..rows.len()).filter(is_boundary).flat_map(|index| [index - 1, index]).collect();
+    let boundaries = Vec::from_iter(boundaries);
+    let boundaries = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
+    let mut kept = BTreeSet::new();
+    for index in recommended.chain(boundaries).chain(evenly_spaced(rows.len(), MAX_ROWS)) {
         if kept.len() < MAX_ROWS {
             kept.insert(index);
         }
     }
-    sheet.rows = kept.into_iter().map(|index| std::mem::take(&mut sheet.rows[index])).collect();
-    (sheet, all)
+    kept
 }
 
-/// Appends the fitted lines and their explanations.
-fn fits(text: &mut String, analysis: &Analysis<'_>, width: usize) {
-    let series = analysis.series();
-    let (lines, more) = headlines::lines(analysis);
-    for Lines { series: name, equations, remarks } in lines {
-        let fit = if series.len() > 1 { format!("fit, {name}") } else { "fit".to_owned() };
-        text.extend(equations.iter().map(|equation| wrapped(&format!("{fit}: {equation}"), width)));
-        let subject =
-            if series.len() > 1 && equations.is_empty() { format!("{name}: ") } else { String::new() };
-        text.extend(remarks.iter().map(|remark| wrapped(&format!("{subject}{remark}"), width)));
+/// Returns the fitted lines, and a sentence on the cause of each series' latency.
+fn fits(conclusions: &Conclusions<'_>) -> Vec<String> {
+    let (lines, more) = headlines::lines(conclusions);
+    let mut text = Vec::new();
+    for Lines { series, equations, cause } in lines {
+        let of = if conclusions.curves().len() > 1 { format!(", {series}") } else { String::new() };
+        text.extend(equations.iter().map(|equation| format!("fit{of}: {equation}")));
+        text.extend(cause.map(|cause| format!("why{of}: {cause}")));
     }
-    text.extend(more.map(|more| more + "\n"));
+    text.extend(more);
+    text
 }
 
-/// Appends the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
-fn warnings(text: &mut String, analysis: &Analysis<'_>, width: usize) {
-    let has_line = analysis.lines().any(|(_, quantile, _)| quantile == Quantile::P50);
-    let (others, fits): (Vec<Warning>, Vec<Warning>) =
-        Warning::all(analysis).into_iter().partition(|warning| warning.subject != Subject::Fit);
-    for warning in others.iter().chain(fits.first().filter(|_| !has_line)) {
-        text.push_str(&wrapped(&format!("warning: {warning}"), width));
-    }
+/// Returns the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
+fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
+    let (others, fits): (Vec<&Warning>, Vec<&Warning>) =
+        conclusions.warnings().iter().partition(|warning| warning.subject != Subject::Fit);
+    let why_no_line = fits.first().filter(|_| !headlines::has_lines(conclusions));
+    others.iter().chain(why_no_line).map(|warning| format!("warning: {warning}")).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use bench_sweep::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
-    use bench_sweep::record::Status;
+    use bench_sweep::record::{RunRecord, Status};
+    use bench_sweep::spec::Limits;
     use bench_test::options::value::Value;
     use node::StrategyKind;
 
     use super::*;
+    use crate::Sweep;
 
     fn shown(records: &[RunRecord]) -> String {
         shown_in(records, WIDEST)
@@ -210,7 +170,7 @@ mod tests {
     #[test]
     fn the_recommended_row_is_shown_with_the_same_figure() {
         let text = shown(&grid(&[5], &(1..=38).map(|step| 10 * step).collect::<Vec<_>>()));
-        assert!(text.contains("3d: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"), "{text}");
+        assert!(text.contains("3d at 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"), "{text}");
         assert!(text.lines().any(|row| row.split_whitespace().take(3).eq(["hub", "300", "1.05"])), "{text}");
     }
 

@@ -1,15 +1,17 @@
 //! Machine-readable output: `sweep.json` with every run, `summary.csv` with a row per configuration, and
 //! `fits.csv` with a row per fitted line.
 
-use bench_sweep::analysis::pareto::{Fronts, Standing};
-use bench_sweep::analysis::{Analysis, Fit, Series, pareto};
+use std::collections::HashMap;
+
+use bench_harness::settings::WorkloadKind;
+use bench_sweep::analysis::pareto::Fronts;
+use bench_sweep::analysis::{Conclusions, Fit, MetricDef, Series};
 use bench_sweep::record::columns::{Cell, Column};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Quantile, RunRecord, columns};
-use bench_sweep::stats::median::Spread;
 use serde::{Serialize, Serializer};
 
-pub use crate::compat::fits_csv as fits;
+pub use crate::compat::{fits_csv as fits, summary_csv as summary};
 
 /// Renders `sweep.json`: an array with one object per run. The keys are the columns of `sweep.csv`, in the
 /// same order. A missing metric is `null`.
@@ -29,37 +31,38 @@ impl Serialize for JsonRecord<'_> {
 }
 
 /// Renders `summary.csv`: the medians of each configuration, and the Pareto fronts that it is on.
-pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
-    let series = Series::group(records);
-    let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
+#[doc(hidden)]
+pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
+    let parameters = ParameterColumns::of(conclusions.records().iter().map(|record| &record.run));
+    let fronts: HashMap<_, _> = conclusions.standings().iter().map(|one| (&one.run.run, one.fronts)).collect();
     let is_key = |column: &&Column| {
         column.is_setting() || ["engine", "strategy", "batch_timeout_ms"].contains(&column.name)
     };
-    let median = |spread: Option<Spread>| spread.map_or(Cell::Empty, |spread| Cell::Number(spread.median));
-    let row = |Standing { series, point, run, fronts, .. }: Standing<'_>| {
-        let metrics = [
-            ("runs", Cell::Count(point.runs as u64)),
-            ("ok", Cell::Count(point.ok as u64)),
-            ("msgs_per_op", median(point.msgs_per_op)),
-            ("stable_p50_ms", median(point.latency(Quantile::P50))),
-            ("stable_p95_ms", median(point.latency(Quantile::P95))),
-            ("stable_p99_ms", median(point.latency(Quantile::P99))),
-            ("stable_max_ms", median(point.latency(Quantile::Max))),
-            ("pareto", fronts.map_or(Cell::Empty, |fronts| Fronts::name(fronts).into())),
-        ];
+    let row = |series: &Series<'_>, runs: &[&RunRecord]| {
+        let (run, ok) = (runs[0], runs.iter().filter(|run| run.is_ok()).count());
+        let counts = [("runs", runs.len()), ("ok", ok)].map(|(name, count)| (name, Cell::Count(count as u64)));
+        // In every workload, the latencies are in the columns named after those of `broadcast`.
+        let medians = MetricDef::ALL.iter().map(|metric| {
+            let median = metric.spread(runs.iter().copied()).map_or(Cell::Empty, |spread| Cell::Number(spread.median));
+            (metric.column(WorkloadKind::Broadcast).name, median)
+        });
+        let front = runs.iter().find_map(|run| *fronts.get(&run.run)?).map(Fronts::name);
+        let metrics = counts.into_iter().chain(medians).chain([("pareto", front.map_or(Cell::Empty, Cell::from))]);
         let inner = parameters.names().zip(parameters.cells(&run.run));
         let inner = inner.chain(metrics.map(|(name, cell)| (name.to_owned(), cell)));
         let keys = columns::all().iter().filter(is_key);
-        let mut row = vec![("series".to_owned(), Cell::Text(series))];
+        let mut row = vec![("series".to_owned(), Cell::Text(series.name.clone()))];
         row.extend(columns::arranged(keys, |column| (column.name.to_owned(), column.cell(run)), inner));
         row
     };
-    csv(pareto::standings(&series).into_iter().map(row))
+    csv(conclusions.by_default_axis().iter().flat_map(|series| {
+        series.records.chunk_by(|a, b| series.x(a) == series.x(b)).map(|runs| row(series, runs))
+    }))
 }
 
 /// Renders `fits.csv`: the lines that the tables and plots show, unrounded. Returns `None` if there are none.
 #[doc(hidden)]
-pub fn fitted_lines(analysis: &Analysis<'_>) -> anyhow::Result<Option<String>> {
+pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<String>> {
     let row = |(series, quantile, fit): (&Series<'_>, Quantile, &Fit)| {
         vec![
             ("series", Cell::Text(series.name.clone())),
@@ -78,7 +81,9 @@ pub fn fitted_lines(analysis: &Analysis<'_>) -> anyhow::Result<Option<String>> {
             ("runs_left_out", Cell::Count(fit.left_out() as u64)),
         ]
     };
-    Ok(Some(csv(analysis.lines().map(row))?).filter(|text| !text.is_empty()))
+    let curves = conclusions.curves().iter();
+    let lines = curves.flat_map(|curve| curve.lines().map(move |(quantile, fit)| (curve.series(), quantile, fit)));
+    Ok(Some(csv(lines.map(row))?).filter(|text| !text.is_empty()))
 }
 
 /// Writes rows of `(column name, value)` pairs as CSV. All rows must have the same columns; the header is

@@ -113,10 +113,10 @@ pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
     sentences
 }
 
-/// Formats a count such as `4 of 5 runs passed, 1 of them after a retry`.
+/// Formats a count such as `4 of 5 runs correct, 1 of them after a retry`.
 fn rate(records: &[&RunRecord]) -> String {
     let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
-    let mut text = format!("{} of {} passed", ok.len(), count(records.len(), "run"));
+    let mut text = format!("{} of {} correct", ok.len(), count(records.len(), "run"));
     let again = ok.iter().filter(|record| record.measured.attempts > 1).count();
     if again > 0 {
         text.push_str(&format!(", {again} of them after a retry"));

@@ -1,15 +1,13 @@
 //! The top of `report.html`: the recommendation and the fitted lines, next to their plot.
 
-use bench_sweep::analysis::{Analysis, Series};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
+use bench_sweep::analysis::Conclusions;
 use bench_test::output::html::prose;
 use maud::{Markup, html};
 
 use crate::advice::Answer;
 use crate::headlines::{self, Lines};
 use crate::plot::LATENCY_FIT;
-use crate::{Picture, Sweep, SweepReport, figure};
+use crate::{Picture, SweepReport, figure};
 
 /// Chooses the plot: that of all series if there are two, and else that of the first, since more panels would be too
 /// small.
@@ -21,39 +19,24 @@ pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
 }
 
 /// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
-pub(crate) fn section(
-    sweep: Sweep<'_>,
-    analysis: &Analysis<'_>,
-    checked: Option<&Answer>,
-    plot: Option<&Picture>,
-) -> Markup {
-    let Sweep { records, limits, .. } = sweep;
-    let by_timeout = Series::group(records);
-    let recommendation = |limits| {
-        let disclaimer = limits_disclaimer(limits, records);
-        headlines::recommendation(&by_timeout, analysis, limits).into_iter().chain(disclaimer)
-    };
-    let recommendations: Vec<String> = match checked {
+pub(crate) fn section(conclusions: &Conclusions<'_>, checked: Option<&Answer>, plot: Option<&Picture>) -> Markup {
+    let recommendations = match checked {
         Some(answer) => answer.findings[..1].to_vec(),
-        None => limits.iter().flat_map(recommendation).collect(),
+        None => headlines::recommendations(conclusions),
     };
-    let (lines, more) = headlines::lines(analysis);
+    let (lines, more) = headlines::lines(conclusions);
     html! {
         section class="first" aria-label="Summary" {
             div {
                 @for sentence in &recommendations { p class="answer" { (prose(sentence)) } }
-                @for Lines { series: name, equations, remarks } in lines {
+                @for Lines { series: name, equations, cause } in lines {
                     h3 { (name) }
                     @for equation in &equations { p class="equation" { (prose(equation)) } }
-                    @for remark in &remarks { p { (prose(remark)) } }
+                    @if let Some(cause) = cause { p { "Why: " (prose(&cause)) "." } }
                 }
                 @if let Some(more) = more { p { (more) } }
             }
             @if let Some(plot) = plot { (figure::picture(plot, true)) }
         }
     }
-}
-
-fn limits_disclaimer(limits: &Limits, records: &[RunRecord]) -> Option<String> {
-    Some(format!("This is {}.", limits.disclaimer(records.iter().map(RunRecord::settings))?))
 }

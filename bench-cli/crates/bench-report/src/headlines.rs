@@ -1,111 +1,135 @@
 //! The few sentences that sum up a sweep. The terminal and the top of `report.html` share them.
 
-use bench_harness::plural::count;
-use bench_sweep::analysis::advice::{Assessed, Verdict};
-use bench_sweep::analysis::crossing::Crossing;
-use bench_sweep::analysis::fit::Fits;
-use bench_sweep::analysis::warning::ignores_timeout;
-use bench_sweep::analysis::{Advice, Analysis, Metric, Series, breakdown};
+use bench_sweep::analysis::conclusions::{Candidate, Choice, Curve, Decision, Obstacle, Scenario};
+use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::record::Quantile;
-use bench_sweep::spec::Limits;
-use bench_sweep::stats::median::Spread;
+use bench_sweep::spec::Parameter;
 
 use crate::advice::NO_RECOMMENDATION;
-use crate::equation::{self, equation};
+use crate::equation;
 
 /// The most series whose lines are explained.
 const MAX_SERIES: usize = 3;
+/// The most recommendations, over all limits and scenarios.
+const MAX_DECISIONS: usize = 6;
 
 /// The fitted lines of one series, and what explains them.
 pub(crate) struct Lines<'a> {
     pub(crate) series: &'a str,
     /// The equations of the median and the maximum, the two quantiles that limits apply to.
     pub(crate) equations: Vec<String>,
-    /// The routes of the values.
-    pub(crate) remarks: Vec<String>,
+    pub(crate) cause: Option<String>,
 }
 
 impl<'a> Lines<'a> {
     /// `has_others` says that the sweep has lines, so that no warning explains a missing one.
-    fn new(series: &'a Series<'_>, fits: &Fits, has_others: bool) -> Lines<'a> {
-        let mut equations = Vec::new();
-        for quantile in [Quantile::P50, Quantile::Max] {
-            match &fits[quantile as usize].1 {
-                Ok(fit) => {
-                    let caveats = equation::caveats(series, quantile, fit);
-                    equations.push([vec![equation(series, quantile, fit)], caveats].concat().join("; "));
-                }
-                Err(why) if has_others => equations.push(equation::no_line(series, quantile, *why)),
-                Err(_) => equations.extend(equation::constant(series, quantile)),
+    fn new(curve: &'a Curve<'_>, has_others: bool) -> Lines<'a> {
+        let series = curve.series();
+        let line = |quantile| match curve.fit(quantile) {
+            Ok(fit) => {
+                let caveats = equation::caveats(series, quantile, fit);
+                Some([vec![equation::equation(series, quantile, fit)], caveats].concat().join("; "))
             }
-        }
+            Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
+            Err(_) => equation::constant(series, quantile),
+        };
+        let mut equations: Vec<String> = [Quantile::P50, Quantile::Max].into_iter().filter_map(line).collect();
         equations.dedup();
-        Lines {
-            series: &series.name,
-            equations,
-            remarks: breakdown::explain(series, true).into_iter().collect(),
-        }
+        Lines { series: &series.name, equations, cause: curve.cause() }
     }
 }
 
+/// Returns whether any series has a line of its median.
+pub(crate) fn has_lines(conclusions: &Conclusions<'_>) -> bool {
+    conclusions.curves().iter().any(|curve| curve.fit(Quantile::P50).is_ok())
+}
+
 /// Describes the first few series. Also returns a sentence about the others, if there are any.
-pub(crate) fn lines<'a>(analysis: &'a Analysis<'_>) -> (Vec<Lines<'a>>, Option<String>) {
-    let has_lines = analysis.lines().any(|(_, quantile, _)| quantile == Quantile::P50);
-    let mut all = Vec::new();
-    for (series, fits) in analysis.by_series() {
-        let mut lines = Lines::new(series, fits, has_lines);
-        // The reasons are much the same for every series.
-        let median = fits[Quantile::P50 as usize].1.as_ref().ok().filter(|_| all.is_empty());
-        lines.remarks.extend(median.and_then(|fit| breakdown::intercept(series, fit)));
-        if !lines.equations.is_empty() || !lines.remarks.is_empty() {
-            all.push(lines);
-        }
-    }
+pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> (Vec<Lines<'a>>, Option<String>) {
+    let has_lines = has_lines(conclusions);
+    let mut all: Vec<Lines<'a>> = conclusions.curves().iter().map(|curve| Lines::new(curve, has_lines)).collect();
+    all.retain(|lines| !lines.equations.is_empty() || lines.cause.is_some());
     let file = if has_lines { "fits.csv" } else { "summary.md" };
     let more = (all.len() > MAX_SERIES).then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
     all.truncate(MAX_SERIES);
     (all, more)
 }
 
-/// Names the configuration that meets `limits` with the fewest messages, or says that none does. Further sentences
-/// name a cheaper configuration whose verdict is unclear, and where the line meets a limit.
-pub(crate) fn recommendation(series: &[Series<'_>], analysis: &Analysis<'_>, limits: &Limits) -> Vec<String> {
-    let advice = Advice::on(series, *limits);
-    let crossing = Crossing::of(analysis, &advice).map(|(name, crossing)| match series {
-        [_] => format!("{}: {crossing}", limits.short()),
-        _ => format!("{}: with {name}, {crossing}", limits.short()),
-    });
-    verdict(series, &advice).into_iter().chain(crossing).collect()
+/// Returns one recommendation for each set of limits and each scenario. If there are too many, those that name no
+/// configuration are kept first.
+pub(crate) fn recommendations(conclusions: &Conclusions<'_>) -> Vec<String> {
+    let mut decisions: Vec<_> = conclusions.decisions().enumerate().collect();
+    let omitted = decisions.len().saturating_sub(MAX_DECISIONS);
+    decisions.sort_by_key(|(_, (_, decision))| decision.is_met());
+    decisions.truncate(MAX_DECISIONS);
+    decisions.sort_by_key(|(index, _)| *index);
+    let sentence = |(_, (scenario, decision)): (_, (&Scenario<'_>, _))| {
+        recommendation(decision, &scenario.series()[0].axis)
+    };
+    let more = (omitted > 0).then(|| format!("{omitted} more answers in summary.md"));
+    decisions.into_iter().map(sentence).chain(more).chain(disclaimers(conclusions)).collect()
 }
 
-fn verdict(series: &[Series<'_>], advice: &Advice) -> Vec<String> {
-    let name = advice.limits.short();
-    // The median, as in the table next to these sentences.
-    let messages = |one: &Assessed| {
-        let ok = one.runs(series).into_iter().filter(|record| record.is_ok());
-        Spread::of(ok.filter_map(|record| record.msgs_per_op())).map_or(0.0, |messages| messages.median)
+/// Says of each challenge that no scenario has its settings, if so.
+fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = String> + 'a {
+    conclusions.limits().iter().filter_map(|limits| {
+        let scenarios = conclusions.scenarios().iter();
+        let each = scenarios.map(|one| limits.disclaimer([one.series()[0].records[0].settings()]));
+        Some(format!("this is {}", each.collect::<Option<Vec<String>>>()?.into_iter().min_by_key(String::len)?))
+    })
+}
+
+fn recommendation(decision: &Decision<'_>, axis: &Parameter) -> String {
+    let answer = match (decision.choice(), decision.crossing()) {
+        (Choice::Best(best), _) => match messages(best) {
+            Some(messages) => format!(
+                "{} passes with the fewest messages: {messages}{}",
+                best.assessed.configuration(),
+                outlook(decision, axis)
+            ),
+            None => format!("{} passes; messages were not measured", best.assessed.configuration()),
+        },
+        (Choice::Indifferent, _) => format!("passes; {NO_RECOMMENDATION}"),
+        (Choice::Undecided(one), _) => {
+            let name = one.assessed.configuration();
+            format!("no measured configuration passes for certain; {name} {}", obstacle(decision, one))
+        }
+        (Choice::None, Some((name, crossing))) => {
+            format!("no measured configuration passes; for {name}, {crossing}")
+        }
+        (Choice::None, None) => "no measured configuration passes".to_owned(),
     };
-    let Some(best) = advice.best(Metric::MsgsPerOp) else {
-        let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
-        let more = format!(" for certain; add --runs for {}", count(unclear, "undecided configuration"));
-        return vec![format!(
-            "{name}: no measured configuration passes{}",
-            if unclear > 0 { &more } else { "" }
-        )];
-    };
-    if ignores_timeout(series, &best.series) {
-        return vec![format!("{name}: passes; {NO_RECOMMENDATION}")];
+    format!("{}: {answer}", decision.title())
+}
+
+/// Says what may save more messages than the best configuration, as a clause that begins with a semicolon.
+fn outlook(decision: &Decision<'_>, axis: &Parameter) -> String {
+    if let Some((one, messages)) = decision.contender().and_then(|one| Some((one, messages(one)?))) {
+        return format!("; {} needs {messages}, but {}", one.assessed.configuration(), obstacle(decision, one));
     }
-    let own = || advice.assessed.iter().filter(|one| one.series == best.series);
-    let is_highest = own().count() > 1 && own().all(|one| one.x <= best.x);
-    let edge = if is_highest { "; nothing higher was tried" } else { "" };
-    let passes = format!(
-        "{name}: {} passes with the fewest messages: {:.2} msgs/op{edge}",
-        best.configuration(),
-        messages(best)
-    );
-    let unclear = advice.contender(series, Metric::MsgsPerOp).map(|one| {
-        format!("{name}: {} has only {:.2} msgs/op, but is undecided", one.configuration(), messages(one))
-    });
-    [passes].into_iter().chain(unclear).collect()
+    match decision.crossing() {
+        Some((_, crossing)) => {
+            let verb = if crossing.is_inside { "should" } else { "may" };
+            format!("; it {verb} pass up to about {} ms", crossing.timeout_ms)
+        }
+        None if !decision.is_at_edge() => String::new(),
+        None if *axis == Parameter::BatchTimeout => "; a longer timeout may save more".to_owned(),
+        None => format!("; a higher {} may save more", axis.words()),
+    }
+}
+
+fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> String {
+    match decision.obstacle(candidate) {
+        Obstacle::Missing(metric) => format!("has no value of {}", metric.label()),
+        Obstacle::TooFewRuns if decision.is_always_met_by(candidate) => {
+            "is within the limits, with too few runs to tell".to_owned()
+        }
+        Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
+        Obstacle::TooClose => "is too close to a limit to tell".to_owned(),
+    }
+}
+
+/// Formats the median of the messages, as in the table next to these sentences.
+fn messages(candidate: &Candidate<'_>) -> Option<String> {
+    Some(format!("{:.2} msgs/op", MetricDef::MSGS_PER_OP.spread(candidate.runs.iter().copied())?.median))
 }

@@ -3,7 +3,8 @@
 //! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
 //! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
 //!
-//! Run records go in and text comes out. Only [`plot`] reads or writes files.
+//! A sweep's [`Conclusions`] go in and text comes out. This crate only formats: clippy forbids it to group runs,
+//! assess limits or fit lines. Only [`plot`] reads or writes files.
 //!
 //! | module | output |
 //! |---|---|
@@ -24,6 +25,7 @@
 //! | [`parity`] | an engine's metrics next to those of recorded runs |
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+#![cfg_attr(test, allow(clippy::disallowed_methods))]
 
 pub mod advice;
 #[doc(hidden)]
@@ -52,7 +54,7 @@ mod runs;
 pub mod slopes;
 pub mod summary;
 
-use bench_sweep::analysis::{Analysis, FitRange, Series};
+use bench_sweep::analysis::{Conclusions, FitRange, View, conclude};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter, SweepSpec};
 
@@ -69,10 +71,10 @@ pub struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    /// Groups the runs on the sweep's axis, and fits lines to those within `range`.
+    /// Draws the conclusions, with lines through the runs within `fit_range`.
     #[doc(hidden)]
-    pub fn analyse(self, range: FitRange) -> Analysis<'a> {
-        Analysis::new(Series::group_on(self.axis, self.records), range)
+    pub fn conclude(self, fit_range: FitRange) -> Conclusions<'a> {
+        conclude(self.records, View { axis: self.axis, fit_range, limits: self.limits })
     }
 }
 

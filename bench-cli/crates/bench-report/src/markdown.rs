@@ -2,9 +2,8 @@
 
 use std::fmt::Write as _;
 
-use bench_sweep::analysis::{Analysis, Series, names};
+use bench_sweep::analysis::{Conclusions, names};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
 use bench_sweep::spec::names::distinct;
 use bench_test::output::html;
 use bench_test::output::sheet::Sheet;
@@ -13,25 +12,22 @@ use crate::advice::Answer;
 pub use crate::compat::{summary, summary_with};
 use crate::failures::FailureGroup;
 use crate::summary::Part;
-use crate::{Sweep, advice, failures, runs, summary};
+use crate::{advice, failures, runs, summary};
 
 /// Renders `summary.md`: the tables, the recommendations, the failed runs and the settings.
 /// `first` precedes the other recommendations.
 #[doc(hidden)]
-pub fn render(
-    Sweep { records, limits, .. }: Sweep<'_>,
-    analysis: &Analysis<'_>,
-    first: Option<&Answer>,
-) -> String {
+pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
+    let records = conclusions.records();
     let mut text = String::from("# Summary of the sweep\n\n");
-    for Part { title, sheet, legend, remarks } in summary::tables(analysis, limits) {
+    for Part { title, sheet, legend, remarks } in summary::tables(conclusions) {
         let _ = writeln!(text, "## {title}\n");
         if !sheet.rows.is_empty() {
             let _ = writeln!(text, "{}\n{}\n", table(&sheet), escape(&legend));
         }
         text.push_str(&list(&remarks));
     }
-    let mut answers = advice::answers(&Series::group(records), limits, None);
+    let mut answers = advice::all(conclusions, None);
     answers.splice(..0, first.cloned());
     if !answers.is_empty() {
         text.push_str("## Recommendation\n\n");
@@ -64,10 +60,11 @@ pub fn render(
 
 /// Formats the medians of each configuration as one table that fits the column of a blog post.
 #[doc(hidden)]
-pub fn medians(series: &[Series<'_>], limits: &[Limits]) -> String {
-    let mut sheet = summary::points(series, limits, summary::median);
+pub fn medians(conclusions: &Conclusions<'_>) -> String {
+    let (series, limits) = (conclusions.series(), conclusions.limits());
+    let mut sheet = summary::medians(conclusions, summary::median);
     let is_all_ok = series.iter().flat_map(|one| &one.records).all(|record| record.is_ok());
-    let omitted = [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some("passed"));
+    let omitted = [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some(summary::CORRECT));
     omitted.chain((series.len() == 1).then_some("series")).for_each(|column| sheet.remove(column));
     for title in &mut sheet.header {
         if ["timeout", "median", "max"].contains(&title.as_str()) {
@@ -117,7 +114,10 @@ mod tests {
     use bench_sweep::examples::{example, failed, of_program, with_max, with_nodes};
     use bench_sweep::record::{RunRecord, Status};
 
+    use bench_sweep::spec::Limits;
+
     use super::*;
+    use crate::Sweep;
 
     #[test]
     fn a_summary_is_tables_that_a_readme_can_show() {
@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn without_limits_there_are_no_verdicts() {
         let small = summary(Sweep { records: &[with_nodes(5, 100, 1)], spec: None, axis: None, limits: &[] });
-        assert!(small.contains("| max | passed |\n") && !small.contains("3d"), "{small}");
+        assert!(small.contains("| max | correct |\n") && !small.contains("3d"), "{small}");
     }
 
     #[test]

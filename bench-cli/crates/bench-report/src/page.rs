@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Analysis, FitRange, Series, Warning, names};
+use bench_sweep::analysis::{Conclusions, names};
 use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::names::{distinct, first_names};
 use bench_sweep::spec::{Parameter, SweepSpec};
@@ -31,17 +31,17 @@ const REFRESH_SECONDS: u32 = 3;
 
 /// Renders `report.html`. `answer` precedes the other recommendations.
 #[doc(hidden)]
-pub fn render(report: &SweepReport<'_>, analysis: &Analysis<'_>, answer: Option<&Answer>) -> String {
+pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, answer: Option<&Answer>) -> String {
     let heading = heading(report.sweep.records);
     let fit = first_screen::fit_plot(report);
     let others: Vec<&Picture> = report.pictures.iter().filter(|picture| Some(*picture) != fit).collect();
     let (frontier, others): (Vec<&Picture>, Vec<&Picture>) =
         others.into_iter().partition(|picture| picture.name.ends_with(FRONTIER));
     let sections = [
-        ("failed", "Failed runs", failed(report.sweep.records)),
-        ("advice", "Recommendation", advice(report, answer)),
+        ("failed", "Failed runs", failed(conclusions)),
+        ("advice", "Recommendation", advice(report, conclusions, answer)),
         ("frontier", "Messages against latency", pictures(&frontier)),
-        ("figures", "Measurements", Some(measurements(report, analysis))),
+        ("figures", "Measurements", Some(measurements(conclusions))),
         ("pictures", "Plots", pictures(&others)),
         ("runs", "All runs", Some(runs::table(report.sweep.records, report.csv))),
         ("run", "What was run", Some(provenance(report))),
@@ -55,7 +55,7 @@ pub fn render(report: &SweepReport<'_>, analysis: &Analysis<'_>, answer: Option<
             @if let Some(done) = report.progress { (progress(done)) }
         }
         main {
-            (first_screen::section(report.sweep, analysis, answer, fit))
+            (first_screen::section(conclusions, answer, fit))
             nav aria-label="Sections" {
                 @for (id, name, _) in present() { a href={ "#" (id) } { (name) } " " }
             }
@@ -98,7 +98,7 @@ pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
 fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     let ok = records.iter().filter(|record| record.is_ok()).count();
     let runs = count(records.len(), "run");
-    let outcome = if ok == records.len() { "all passed".to_owned() } else { format!("{ok} passed") };
+    let outcome = if ok == records.len() { "all correct".to_owned() } else { format!("{ok} correct") };
     let default = || Parameter::default_axis(records.iter().map(|record| &record.run));
     let axis = axis.cloned().unwrap_or_else(default);
     let varying = Parameter::varying(records.iter().map(|record| &record.run));
@@ -132,7 +132,7 @@ fn provenance(report: &SweepReport<'_>) -> Markup {
     let values = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
     let began = || records.iter().filter_map(|record| record.measured.started_at);
     let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
-    let took: f64 = records.iter().map(|record| columns::seconds(record.measured.duration)).sum();
+    let took: Option<f64> = records.iter().map(|record| record.duration().map(columns::seconds)).sum();
     let mut pairs = vec![
         ("Node", values(&|record| record.run.node.shown())),
         ("Series", values(&RunRecord::series)),
@@ -141,8 +141,9 @@ fn provenance(report: &SweepReport<'_>) -> Markup {
         ("bench-cli", values(&|record| record.measured.bench_version.clone())),
         ("First run began", time(began().min())),
         ("Last run began", time(began().max())),
-        ("Total run time", format!("{took:.0} s")),
+        ("Total run time", took.map(|took| format!("{took:.0} s")).unwrap_or_default()),
     ];
+    pairs.retain(|(_, value)| !value.is_empty());
     if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
         pairs.push(("Sample of the grid", sampled));
     }
@@ -167,7 +168,7 @@ fn repeat_command(report: &SweepReport<'_>) -> Markup {
 }
 
 /// Renders the tables. Those that few readers need are folded away.
-fn measurements(report: &SweepReport<'_>, analysis: &Analysis<'_>) -> Markup {
+fn measurements(conclusions: &Conclusions<'_>) -> Markup {
     let shown = |Part { title, sheet, legend, remarks }: &Part| {
         html! {
             @if !sheet.rows.is_empty() {
@@ -187,13 +188,13 @@ fn measurements(report: &SweepReport<'_>, analysis: &Analysis<'_>) -> Markup {
         }
         _ => shown(&part),
     };
-    html! { @for part in summary::tables(analysis, report.sweep.limits) { (render(part)) } }
+    html! { @for part in summary::tables(conclusions) { (render(part)) } }
 }
 
-fn advice(report: &SweepReport<'_>, first: Option<&Answer>) -> Option<Markup> {
+fn advice(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, first: Option<&Answer>) -> Option<Markup> {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
     let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(&location.folder) });
-    let mut answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
+    let mut answers = advice::all(conclusions, sweep);
     answers.splice(..0, first.cloned());
     if answers.is_empty() {
         return None;
@@ -225,7 +226,8 @@ fn pictures(pictures: &[&Picture]) -> Option<Markup> {
     })
 }
 
-fn failed(records: &[RunRecord]) -> Option<Markup> {
+fn failed(conclusions: &Conclusions<'_>) -> Option<Markup> {
+    let records = conclusions.records();
     let failures = failures::by_reason(records);
     if failures.is_empty() {
         return None;
@@ -247,9 +249,9 @@ fn failed(records: &[RunRecord]) -> Option<Markup> {
     Some(html! {
         (html::table(&failures::headline(records), None, &header, rows))
         // If runs lost nearly all broadcast values, show the warning that names the likely cause.
-        @for warning in Warning::all(&Analysis::new(Series::group(records), FitRange::ALL)) {
+        @for warning in conclusions.warnings() {
             @if warning.subject == Subject::Loss {
-                p class="bad" { (prose(&summary::sentence(&warning))) }
+                p class="bad" { (prose(&summary::sentence(warning))) }
             }
         }
     })
@@ -264,6 +266,8 @@ mod tests {
     use bench_sweep::spec::Limits;
     use bench_test::options::engine::EngineKind;
     use node::StrategyKind;
+
+    use bench_sweep::analysis::Series;
 
     use super::*;
 

@@ -1,7 +1,8 @@
 //! The slopes of two sweeps, side by side.
 
 use bench_sweep::analysis::compare::{name, pairs};
-use bench_sweep::analysis::{FitRange, Series, caveat};
+use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::analysis::{Conclusions, FitRange, Series, caveat};
 use bench_sweep::record::Quantile;
 
 use crate::{equation, summary};
@@ -13,8 +14,9 @@ pub fn section(
 ) -> Option<(String, Vec<String>)> {
     let mut lines = Vec::new();
     for (one, counterpart) in pairs(before, after).into_iter().filter(|(one, other)| one.axis == other.axis) {
+        let both = Conclusions::from_series(vec![one.clone(), counterpart.clone()], FitRange::ALL, &[]);
         for quantile in [Quantile::P50, Quantile::Max] {
-            let slopes = [one, counterpart].map(|series| slope(series, quantile));
+            let slopes = [0, 1].map(|index| slope(&both.curves()[index], quantile));
             if slopes.iter().any(Option::is_some) {
                 let [from, to] = slopes.map(|slope| slope.unwrap_or_else(|| "no line".to_owned()));
                 lines.push(format!("{}, {}: {from} → {to}", name(one, counterpart), quantile.label()));
@@ -25,10 +27,9 @@ pub fn section(
     (!lines.is_empty()).then_some((heading, lines))
 }
 
-fn slope(series: &Series<'_>, quantile: Quantile) -> Option<String> {
-    let fit = match FitRange::ALL.fit(series, quantile) {
-        Ok(fit) => fit,
-        Err(_) => return caveat::constant(series, quantile).map(|ms| format!("0 ({ms} ms in every run)")),
+fn slope(curve: &Curve<'_>, quantile: Quantile) -> Option<String> {
+    let Ok(fit) = curve.fit(quantile) else {
+        return caveat::constant(curve.series(), quantile).map(|ms| format!("0 ({ms} ms in every run)"));
     };
     let bend = if fit.is_linear() == Some(false) { " (not linear)" } else { "" };
     Some(format!("{}{bend}", equation::interval(fit.line.slope, fit.line.slope_margin())))

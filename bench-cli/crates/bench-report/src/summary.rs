@@ -5,18 +5,18 @@ use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::plural::are;
-use bench_sweep::analysis::advice::{Assessed, assess};
+use bench_sweep::analysis::conclusions::Row;
 use bench_sweep::analysis::effects::Effects;
 use bench_sweep::analysis::pareto::Standing;
-use bench_sweep::analysis::{Analysis, Fit, Series, Warning, breakdown, pareto};
+use bench_sweep::analysis::{Conclusions, Fit, MetricDef, Series, Warning, pareto};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 
-pub use crate::compat::{fits_sheet as fits, parts, summary_text as text};
-use crate::{Sweep, equation, failures};
+pub use crate::compat::{effects, fits_sheet as fits, parts, points, summary_text as text};
+use crate::{equation, failures};
 
 pub(crate) const FRONT: &str = "Pareto front";
 pub(crate) const EFFECTS: &str = "Effects";
@@ -36,22 +36,17 @@ pub struct Part {
 
 /// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part holds the warnings
 /// and the counts of ok runs instead of a table.
-pub(crate) fn tables(analysis: &Analysis<'_>, limits: &[Limits]) -> Vec<Part> {
-    let series = analysis.series();
+pub(crate) fn tables(conclusions: &Conclusions<'_>) -> Vec<Part> {
+    let (series, limits) = (conclusions.series(), conclusions.limits());
     let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
-    let mut parts =
-        vec![part("Medians over repetitions", points(series, limits, spread), points_legend(series, limits))];
+    let mut parts = vec![part("Medians over repetitions", medians(conclusions, spread), points_legend(series, limits))];
     parts[0].remarks = limits.iter().map(Limits::to_string).collect();
-    parts.extend(front(series));
-    parts.extend(effects(series).map(|sheet| part(EFFECTS, sheet, EFFECTS_LEGEND.to_owned())));
-    let remarks = Warning::all(analysis).iter().map(sentence).chain(failures::ok_rates(series)).collect();
-    let explained = analysis.by_series().filter_map(|(one, fits)| {
-        let intercept =
-            fits[Quantile::P50 as usize].1.as_ref().ok().and_then(|fit| breakdown::intercept(one, fit));
-        let sentences: Vec<String> = [breakdown::explain(one, true)?].into_iter().chain(intercept).collect();
-        Some(format!("{}: {}", one.name, sentences.join(" ")))
-    });
-    parts.push(Part { remarks: explained.collect(), ..part(FITS, fit_table(analysis), fits_legend(series)) });
+    parts.extend(front(conclusions));
+    parts.extend(effects_table(conclusions).map(|sheet| part(EFFECTS, sheet, EFFECTS_LEGEND.to_owned())));
+    let remarks = conclusions.warnings().iter().map(sentence).chain(failures::ok_rates(series)).collect();
+    let curves = conclusions.curves().iter();
+    let explained = curves.filter_map(|curve| Some(format!("{}: {}", curve.series().name, curve.explanation()?)));
+    parts.push(Part { remarks: explained.collect(), ..part(FITS, fit_table(conclusions), fits_legend(series)) });
     parts.push(Part { remarks, ..part("Notes", Sheet::new(&[]), String::new()) });
     parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());
     parts
@@ -60,28 +55,23 @@ pub(crate) fn tables(analysis: &Analysis<'_>, limits: &[Limits]) -> Vec<Part> {
 /// Formats the tables, warnings and failed runs of a sweep for a terminal of `width` columns. Log paths are
 /// joined to `directory`, the sweep's folder.
 #[doc(hidden)]
-pub fn render(
-    Sweep { records, limits, .. }: Sweep<'_>,
-    analysis: &Analysis<'_>,
-    directory: &Path,
-    width: usize,
-) -> String {
+pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
     let mut text = String::new();
-    for Part { sheet, legend, remarks, .. } in tables(analysis, limits) {
+    for Part { sheet, legend, remarks, .. } in tables(conclusions) {
         if !sheet.rows.is_empty() {
             text.extend([&sheet.text(0, width), "\n", &wrapped(&legend, width)]);
         }
         text.extend(remarks.iter().map(|remark| wrapped(&format!("- {remark}"), width)));
         text.push('\n');
     }
-    failures::write(&mut text, records, directory, width, usize::MAX);
+    failures::write(&mut text, conclusions.records(), directory, width, usize::MAX);
     text
 }
 
-/// Returns the legend of [`points`]. If there are limits, the legend ends in a colon, because the caller
+/// Returns the legend of [`medians`]. If there are limits, the legend ends in a colon, because the caller
 /// lists them next.
 fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
-    let mut legend = "Latencies in ms; medians over the runs that passed, and their range".to_owned();
+    let mut legend = "Latencies in ms; medians over the correct runs, and their range".to_owned();
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
             "; above model: excess messages over the model for this hop count and timeout. The model \
@@ -109,31 +99,33 @@ pub fn fits_legend(series: &[Series<'_>]) -> String {
 /// The title of the column that compares measured messages with the message model.
 pub const ABOVE_MODEL: &str = "above model";
 
-/// Builds a row for each series and x value, with its metrics and a verdict for each of `limits`.
+/// The title of the column that counts the runs in which the node was correct.
+pub(crate) const CORRECT: &str = "correct";
+
+/// Builds a row for each series and x value, with its metrics and a verdict for each of the limits.
 /// `format_metric` formats a metric with the given number of decimals.
-pub fn points(
-    series: &[Series<'_>],
-    limits: &[Limits],
-    format_metric: fn(Option<Spread>, usize) -> String,
-) -> Sheet {
-    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", ABOVE_MODEL]);
-    sheet.header.extend(Quantile::ALL.map(|quantile| quantile.label().to_owned()));
-    sheet.header.push("passed".to_owned());
-    sheet.header.extend(limits.iter().map(Limits::short));
-    for series in series {
-        let model = series.message_model();
-        let verdicts: Vec<Vec<Assessed>> = limits.iter().map(|limits| assess(series, limits)).collect();
-        for (index, point) in series.by_x().iter().enumerate() {
+pub(crate) fn medians(conclusions: &Conclusions<'_>, format_metric: fn(Option<Spread>, usize) -> String) -> Sheet {
+    let series = conclusions.series();
+    let correct = || series.iter().flat_map(|one| &one.records).filter(|record| record.is_ok());
+    let is_shown = |metric: &&MetricDef| correct().next().is_none() || correct().any(|run| metric.of(run).is_some());
+    let metrics: Vec<&MetricDef> = MetricDef::ALL.iter().copied().filter(is_shown).collect();
+    let mut sheet = Sheet::new(&["series", &axis_title(series)]);
+    sheet.header.extend(metrics.iter().map(|metric| metric.label.to_owned()));
+    sheet.header.insert(3.min(sheet.header.len()), ABOVE_MODEL.to_owned());
+    sheet.header.push(CORRECT.to_owned());
+    sheet.header.extend(conclusions.limits().iter().map(Limits::short));
+    for curve in conclusions.curves() {
+        let model = curve.series().message_model();
+        for Row { point, runs, verdicts, .. } in curve.rows() {
             let above = model.zip(point.msgs_per_op).and_then(|(model, msgs_per_op)| {
                 let modelled = model.msgs_per_op(Duration::from_secs_f64(point.x / 1e3));
                 (modelled > 0.0).then(|| format!("{:+.0} %", 100.0 * (msgs_per_op.median / modelled - 1.0)))
             });
-            let mut cells =
-                vec![series.name.clone(), point.x.to_string(), format_metric(point.msgs_per_op, 2)];
-            cells.push(above.unwrap_or_else(|| "–".to_owned()));
-            cells.extend(point.latencies.map(|latency| format_metric(latency, 0)));
+            let mut cells = vec![curve.series().name.clone(), point.x.to_string()];
+            cells.extend(metrics.iter().map(|one| format_metric(one.spread(runs.iter().copied()), one.decimals)));
+            cells.insert(3.min(cells.len()), above.unwrap_or_else(|| "–".to_owned()));
             cells.push(format!("{}/{}", point.ok, point.runs));
-            cells.extend(verdicts.iter().map(|assessed| assessed[index].verdict.label().to_owned()));
+            cells.extend(verdicts.iter().map(|verdict| verdict.label().to_owned()));
             sheet.rows.push(cells);
         }
     }
@@ -149,15 +141,15 @@ pub fn points(
 
 /// Builds the table of configurations on a Pareto front, fewest messages first. If all are on a front, a
 /// sentence replaces the table. Returns `None` if fewer than two configurations can be compared.
-fn front(series: &[Series<'_>]) -> Option<Part> {
-    let standings = pareto::standings(series);
+fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
+    let (series, standings) = (conclusions.series(), conclusions.standings());
     let compared = standings.iter().filter(|one| one.fronts.is_some()).count();
     if compared < 2 {
         return None;
     }
-    let legend = front_legend(&standings);
+    let legend = front_legend(standings);
     let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
-    let mut front: Vec<Standing<'_>> = standings.into_iter().filter(is_on_a_front).collect();
+    let mut front: Vec<Standing<'_>> = standings.iter().cloned().filter(is_on_a_front).collect();
     let title = FRONT;
     if front.len() == compared {
         let remark = format!(
@@ -212,14 +204,14 @@ pub const EFFECTS_LEGEND: &str = "Share of the variance explained by each parame
 
 /// Builds the table of the share of each metric's variance that each parameter, and each pair of parameters,
 /// explains. Returns `None` if fewer than two parameters vary.
-pub fn effects(series: &[Series<'_>]) -> Option<Sheet> {
-    let effects = Effects::all(series);
+pub(crate) fn effects_table(conclusions: &Conclusions<'_>) -> Option<Sheet> {
+    let effects = conclusions.effects();
     let first = effects.first()?;
     let mut sheet = Sheet::new(&["parameter"]);
     sheet.header.extend(effects.iter().map(|effects| effects.figure.label().to_owned()));
     // All metrics come from the same runs, so they have the same terms.
     sheet.rows = first.terms.iter().map(|term| vec![first.name(term)]).collect();
-    for effects in &effects {
+    for effects in effects {
         let cells = effects.terms.iter().map(|term| term.explained(&percent(term.share)));
         sheet.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
     }
@@ -265,7 +257,7 @@ pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
 }
 
 /// Builds the table of linear fits, one row per series and quantile. A [`Warning`] explains each missing fit.
-pub(crate) fn fit_table(analysis: &Analysis<'_>) -> Sheet {
+pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
     let header = [
         "series",
         "",
@@ -281,12 +273,14 @@ pub(crate) fn fit_table(analysis: &Analysis<'_>) -> Sheet {
         "runs",
     ];
     let mut sheet = Sheet::new(&header);
-    if let Some(series) = analysis.series().first().filter(|series| !series.axis_unit().is_empty()) {
+    if let Some(series) = conclusions.series().first().filter(|series| !series.axis_unit().is_empty()) {
         sheet.header[9] = format!("fitted on ({})", series.axis_unit());
     }
-    for (series, quantile, fit) in analysis.lines() {
-        let names = [series.name.clone(), quantile.label().to_owned()];
-        sheet.rows.push(names.into_iter().chain(fit_cells(fit)).collect());
+    for curve in conclusions.curves() {
+        for (quantile, fit) in curve.lines() {
+            let names = [curve.series().name.clone(), quantile.label().to_owned()];
+            sheet.rows.push(names.into_iter().chain(fit_cells(fit)).collect());
+        }
     }
     if sheet.rows.iter().all(|row| row[3].is_empty()) {
         // Two columns are titled "theory": one for the slope, and one for the intercept.

@@ -7,7 +7,7 @@ use bench_test::spacing::evenly_spaced;
 use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
-use crate::analysis::{Analysis, FitRange, Metric, Series, Warning};
+use crate::analysis::{Conclusions, FitRange, Metric, Series, Warning};
 use crate::engine::in_process::SimulatedRun;
 use crate::record::{Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
@@ -27,7 +27,7 @@ impl Assessed {
 impl Warning {
     /// Returns all warnings for `series`, with lines that are fitted to all runs.
     pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
-        Warning::all(&Analysis::new(series.to_vec(), FitRange::ALL))
+        Conclusions::from_series(series.to_vec(), FitRange::ALL, &[]).warnings().to_vec()
     }
 }
 

@@ -1,7 +1,8 @@
 //! The flags that set limits on messages and latency.
 
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::conclusions::default_limits;
 use bench_sweep::analysis::conditions::Conditions;
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
 use bench_test::challenge::RunLimits;
 use bench_test::flags::shared::OwnLimitArgs;
@@ -36,26 +37,24 @@ impl LimitArgs {
         self.limit.iter().copied().chain(own).collect()
     }
 
-    /// Returns the limits to check `series` against. Limits given as flags take precedence over those in
+    /// Returns the limits to check `records` against. Limits given as flags take precedence over those in
     /// `spec`. If there are neither, the challenges' limits apply, provided that the runs use the challenges'
     /// settings.
-    pub fn for_series(&self, series: &[Series<'_>], spec: Option<&SweepSpec>) -> Vec<Limits> {
+    pub fn for_runs(&self, records: &[RunRecord], spec: Option<&SweepSpec>) -> Vec<Limits> {
         let given = self.given();
         let limits = match spec {
             _ if !given.is_empty() => given,
             Some(spec) if !spec.limits.is_empty() => spec.limits.clone(),
-            _ => Series::challenges(series).to_vec(),
+            _ => default_limits(records).to_vec(),
         };
-        let runs = || series.iter().flat_map(|series| &series.records).map(|record| record.settings());
-        limits.into_iter().map(|limits| limits.at(runs())).collect()
+        limits.into_iter().map(|limits| limits.at(records.iter().map(RunRecord::settings))).collect()
     }
 }
 
 /// Explains that the challenges' limits were not checked because the runs have other settings. Returns `None`
 /// if the settings match, or the workload has no stable latencies.
-pub(crate) fn why_no_verdict(series: &[Series<'_>]) -> Option<String> {
-    let mut records = series.iter().flat_map(|series| &series.records);
-    let other = records.find(|record| Conditions::of(record.settings()) != Conditions::Challenge)?;
+pub(crate) fn why_no_verdict(records: &[RunRecord]) -> Option<String> {
+    let other = records.iter().find(|record| Conditions::of(record.settings()) != Conditions::Challenge)?;
     if !other.settings().workload.has_stable_latencies() {
         return None;
     }
@@ -115,7 +114,7 @@ mod tests {
 
     #[test]
     fn the_challenges_are_limits_of_their_own_cluster_only() {
-        let limits_of = |records: &[RunRecord]| parse("").for_series(&Series::group(records), None).len();
+        let limits_of = |records: &[RunRecord]| parse("").for_runs(records, None).len();
         assert_eq!(limits_of(&[example(50, 1)]), 2);
         assert_eq!(limits_of(&[example(50, 1).with(|record| record.run.settings.node_count = 5)]), 0);
         assert_eq!(
@@ -133,11 +132,11 @@ mod tests {
     #[test]
     fn a_sweep_of_another_length_says_why_it_has_no_verdict() {
         let short = example(50, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(3));
-        let why = why_no_verdict(&Series::group(&[short])).unwrap();
+        let why = why_no_verdict(&[short]).unwrap();
         assert!(
             why.contains("limits of 3d and 3e were not") && why.contains("has --time-limit 3s;"),
             "{why}"
         );
-        assert_eq!(why_no_verdict(&Series::group(&[example(50, 1)])), None);
+        assert_eq!(why_no_verdict(&[example(50, 1)]), None);
     }
 }

@@ -1,29 +1,24 @@
 //! Writes the plots and reports of a sweep next to its CSV.
 
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_harness::results::Plots;
-use bench_report;
 use bench_report::advice::Answer;
+use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
-use bench_report::plot::{Content, Recommended};
 use bench_report::{Picture, Sweep, SweepReport, benchmark, data, markdown, page, plot};
-use bench_sweep::analysis::breakdown::Breakdown;
-use bench_sweep::analysis::{Analysis, FitRange, Series};
+use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::tune;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ROUTES_FILE, RunRecord};
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::names::plain_name;
 use bench_test::output::wrap;
 use bench_test::{errln, out, outln};
 
 use super::artifacts::{
-    BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY,
+    BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
     SUMMARY_CSV,
 };
 use super::{absolute, artifacts, width};
@@ -63,8 +58,9 @@ impl Outputs {
         absolute(&self.folder)
     }
 
-    fn picture(&self, name: &str, caption: &str, svg: String) -> Picture {
-        Picture { name: format!("{}{name}", self.prefix), caption: caption.to_owned(), svg }
+    fn prefixed(&self, mut pictures: Vec<Picture>) -> Vec<Picture> {
+        pictures.iter_mut().for_each(|picture| picture.name.insert_str(0, &self.prefix));
+        pictures
     }
 
     fn file(&self, name: &str) -> PathBuf {
@@ -82,7 +78,7 @@ fn folder_name(folder: &Path) -> String {
 /// `sweep.json` or `benchmark.json` is rewritten even if it was not requested, so that it does not go stale.
 pub fn write_all(
     sweep: Sweep<'_>,
-    analysis: &Analysis<'_>,
+    conclusions: &Conclusions<'_>,
     outputs: &Outputs,
     formats: &FormatArgs,
     plots: Plots,
@@ -93,7 +89,8 @@ pub fn write_all(
         artifacts::remove_plots(&outputs.folder)?;
         Vec::new()
     } else if records.iter().any(RunRecord::is_ok) {
-        draw_all(sweep, analysis.series(), formats.fit_range(), outputs)?
+        let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
+        outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat())
     } else {
         Vec::new()
     };
@@ -101,7 +98,7 @@ pub fn write_all(
     let folder = outputs.absolute_folder();
     let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
-    let written = write_texts(&report, analysis, outputs, formats)?;
+    let written = write_texts(&report, conclusions, outputs, formats)?;
     let has_latencies = records.iter().any(|record| record.measured.distribution.is_some());
     let of_runs = [LATENCIES_FILE, ROUTES_FILE]
         .into_iter()
@@ -121,10 +118,10 @@ pub struct Written {
 }
 
 impl Written {
-    /// Lists the files. A brief summary on a terminal names only the report, which has all the rest.
+    /// Lists the files. A brief summary names only the report, which has all the rest.
     pub fn print(&self, extent: Extent) {
-        if extent == Extent::Brief && std::io::stdout().is_terminal() {
-            return out!("\nreport: {}\n", self.folder.join(&self.files[0]).display());
+        if extent == Extent::Brief {
+            return outln!("report: {}", self.folder.join(&self.files[0]).display());
         }
         let files = format!("in {}: {}", self.folder.display(), self.files.join(", "));
         out!("\n{}", wrap::wrapped(&files, width()));
@@ -140,7 +137,7 @@ impl Written {
 /// Writes the report, the summaries and, if needed, the JSON files. Returns the file names.
 fn write_texts(
     report: &SweepReport<'_>,
-    analysis: &Analysis<'_>,
+    conclusions: &Conclusions<'_>,
     outputs: &Outputs,
     formats: &FormatArgs,
 ) -> anyhow::Result<Vec<String>> {
@@ -152,10 +149,10 @@ fn write_texts(
             &limits.at(records.iter().map(RunRecord::settings)),
         )
     });
-    let mut files = vec![(REPORT, page::render(report, analysis, checked.as_ref()))];
-    files.push((SUMMARY, markdown::render(report.sweep, analysis, checked.as_ref())));
-    files.push((SUMMARY_CSV, data::summary(records)?));
-    match data::fitted_lines(analysis)? {
+    let mut files = vec![(REPORT, page::render(report, conclusions, checked.as_ref()))];
+    files.push((SUMMARY, markdown::render(conclusions, checked.as_ref())));
+    files.push((SUMMARY_CSV, data::configurations(conclusions)?));
+    match data::fitted_lines(conclusions)? {
         Some(fits) => files.push((FITS_CSV, fits)),
         // There are no fits for this axis. Remove any file left from fits against another axis, since it
         // would be stale. The file usually does not exist, so ignore errors.
@@ -165,7 +162,7 @@ fn write_texts(
         files.push((JSON, data::json(records)?));
     }
     if formats.has_benchmark() || artifacts::is_own_benchmark(&outputs.file(BENCHMARK)) {
-        files.push((BENCHMARK, benchmark::json(records)?));
+        files.push((BENCHMARK, benchmark::json(conclusions)?));
     }
     for (name, text) in &files {
         replace_file(&outputs.file(name), text)?;
@@ -174,13 +171,9 @@ fn write_texts(
 }
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
-pub(crate) fn draw_figures(
-    content: Content<'_>,
-    on_words: Option<&[Series<'_>]>,
-    outputs: &Outputs,
-) -> anyhow::Result<()> {
+pub(crate) fn draw_figures(figures: &Figures<'_>, outputs: &Outputs) -> anyhow::Result<()> {
     let folder = figures_folder(outputs)?;
-    let pictures = draw_each(content, on_words, outputs);
+    let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
     outln!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
     Ok(())
@@ -200,73 +193,8 @@ fn listed(pictures: &[Picture], formats: &[&str]) -> String {
     format!("{} (.{})", names.join(", "), formats.join(", ."))
 }
 
-/// Returns the content of the plot `name`. If `--x` names words, two plots show the series `on_words`.
-pub(crate) fn content_of<'a>(
-    name: &str,
-    content: Content<'a>,
-    on_words: Option<&'a [Series<'a>]>,
-) -> Content<'a> {
-    // Alternatives are side by side anyway, with their stars.
-    let applies = [LATENCY_FIT, plot::MESSAGES].contains(&name) && !Series::are_alternatives(content.series);
-    on_words.filter(|_| applies).map_or(content, |series| Content { series, recommended: &[], ..content })
-}
-
-/// Draws the plots that apply to a sweep.
-fn draw_each(content: Content<'_>, on_words: Option<&[Series<'_>]>, outputs: &Outputs) -> Vec<Picture> {
-    let runs = || content.series.iter().flat_map(|one| &one.records).map(|record| &record.run);
-    let has_effects = Parameter::varying(runs()).len() > 1;
-    let has_distribution = runs().any(|run| run.settings.workload.has_stable_latencies());
-    let mut pictures = Vec::new();
-    for &(name, caption, draw) in plot::PLOTS {
-        let applies = match name {
-            plot::EFFECTS => has_effects,
-            plot::DISTRIBUTION => has_distribution,
-            plot::BREAKDOWN => content.series.iter().any(|one| !Breakdown::all(one).is_empty()),
-            plot::HEAT_MAP => plot::has_heat_map(content.series),
-            _ => true,
-        };
-        if !applies {
-            continue;
-        }
-        match draw(content_of(name, content, on_words)) {
-            Ok(svg) => pictures.push(outputs.picture(name, caption, svg)),
-            // One failed plot should not prevent the other files.
-            Err(reason) => errln!("left out {name}: {reason}"),
-        }
-    }
-    pictures
-}
-
-/// The maximum number of series that get their own plots. If a sweep has more, no such plots are drawn.
-const MAX_SEPARATE_PLOTS: usize = 24;
-
-/// Draws every plot of a sweep. If there are several series, each one with at least two points also gets a
-/// separate latency plot, because a slow series squashes the others on a shared axis.
-fn draw_all(
-    Sweep { records, axis, limits, .. }: Sweep<'_>,
-    series: &[Series<'_>],
-    range: FitRange,
-    outputs: &Outputs,
-) -> anyhow::Result<Vec<Picture>> {
-    let recommended = Recommended::all(series, limits);
-    let content = Content { series, limits, recommended: &recommended, page: Page::SCREEN.fitted_to(range) };
-    let on_words = axis.and_then(|axis| Series::group_on_words(axis, records));
-    let mut pictures = draw_each(content, on_words.as_deref(), outputs);
-    let points = |one: &Series<'_>| one.by_x().iter().filter(|point| point.ok > 0).count();
-    let has_own = (2..=MAX_SEPARATE_PLOTS).contains(&series.len());
-    for one in series.iter().filter(|one| has_own && points(one) > 1) {
-        // Shorten each part separately: truncating the whole name could make two names equal.
-        let pieces: Vec<String> =
-            one.name.split(", ").map(|piece| plain_name(&piece.replace(' ', ""))).collect();
-        let caption = format!("Latency against {}: {} alone", one.axis.words(), one.name);
-        let svg = plot::latency::draw(Content { series: std::slice::from_ref(one), ..content })?;
-        let mut picture = outputs.picture(&format!("{LATENCY_FIT}-{}", pieces.join("-")), &caption, svg);
-        if pictures.iter().any(|other| other.name == picture.name) {
-            picture.name += &format!("-{}", pictures.len());
-        }
-        pictures.push(picture);
-    }
-    Ok(pictures)
+fn warn_left_out(name: &str, reason: anyhow::Error) {
+    errln!("left out {name}: {reason}");
 }
 
 /// Writes one plot to a file that the user has named.

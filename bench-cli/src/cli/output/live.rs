@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use bench_report::{RunsDone, Sweep, SweepReport, page};
-use bench_sweep::analysis::{FitRange, Series};
+use bench_sweep::analysis::FitRange;
 use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 
@@ -44,7 +44,7 @@ impl LiveReport {
         let StoredSweep { csv, records, spec, .. } = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
         let outputs = Outputs::next_to(&csv);
         let spec = spec.as_ref();
-        let limits = self.limits.for_series(&Series::group(&records), spec);
+        let limits = self.limits.for_runs(&records, spec);
         let report = SweepReport {
             title: &outputs.title,
             folder: &outputs.absolute_folder(),
@@ -58,7 +58,7 @@ impl LiveReport {
             pictures: &[],
             progress: Some(RunsDone { done: records.len(), planned: self.planned }),
         };
-        let page = page::render(&report, &report.sweep.analyse(FitRange::ALL), None);
+        let page = page::render(&report, &report.sweep.conclude(FitRange::ALL), None);
         self.next = Some(began + MIN_INTERVAL.max(MIN_INTERVAL_FACTOR * began.elapsed()));
         replace_file(&self.directory.join(REPORT), &page)
     }

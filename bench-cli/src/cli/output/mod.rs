@@ -12,9 +12,10 @@ use std::path::{Component, Path};
 use bench_harness::results::Plots;
 use bench_report::advice::{Answer, Described};
 use bench_report::{Sweep, advice, brief, summary};
-use bench_sweep::analysis::{Analysis, Series};
+use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::SweepSpec;
 use bench_test::output::{terminal, wrap};
 use bench_test::{out, outln};
 
@@ -43,11 +44,11 @@ pub fn write_reports(
     if records.is_empty() {
         return Ok(());
     }
-    let limits = limits.for_series(&Series::group(records), Some(spec));
+    let limits = limits.for_runs(records, Some(spec));
     let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
-    let analysis = sweep.analyse(formats.fit_range());
-    print(sweep, &analysis, directory, extent);
-    write_all(sweep, &analysis, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?.print(extent);
+    let conclusions = sweep.conclude(formats.fit_range());
+    print(&conclusions, Some(spec), directory, extent);
+    write_all(sweep, &conclusions, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?.print(extent);
     Ok(())
 }
 
@@ -57,14 +58,12 @@ pub(super) fn print_size(records: &[RunRecord], options: &Options) {
 }
 
 /// Prints the tables of a sweep, and which configurations meet the limits.
-pub fn print(sweep: Sweep<'_>, analysis: &Analysis<'_>, folder: &Path, extent: Extent) {
-    let Sweep { records, spec, limits, .. } = sweep;
-    let series = Series::group(records);
-    let why_no_verdict = limits::why_no_verdict(&series).filter(|_| limits.is_empty());
+pub fn print(conclusions: &Conclusions<'_>, spec: Option<&SweepSpec>, folder: &Path, extent: Extent) {
+    let why_no_verdict = limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
     match extent {
         Extent::Files => return,
-        Extent::Brief => out!("{}", brief::render(sweep, analysis, folder, width())),
-        Extent::Full => outln!("{}", summary::render(sweep, analysis, folder, prose_width()).trim_end()),
+        Extent::Brief => out!("{}", brief::render(conclusions, folder, width())),
+        Extent::Full => outln!("{}", summary::render(conclusions, folder, prose_width()).trim_end()),
     }
     let here = std::env::current_dir().ok();
     let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
@@ -74,13 +73,12 @@ pub fn print(sweep: Sweep<'_>, analysis: &Analysis<'_>, folder: &Path, extent: E
     let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
     if extent == Extent::Brief {
-        let tune = || advice::tune_command(analysis, limits, described?);
-        if let Some(command) = advice::next_command(&series, limits, described).or_else(tune) {
+        if let Some(command) = advice::next_command(conclusions, described) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }
         return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));
     }
-    for answer in advice::answers(&series, limits, described) {
+    for answer in advice::all(conclusions, described) {
         outln!("\n{}", format_advice(answer, start.as_deref()));
     }
     why_no_verdict.iter().for_each(|why| outln!("\n{why}"));

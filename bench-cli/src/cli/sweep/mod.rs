@@ -10,6 +10,7 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::alike::{FailedAlike, StopIfAlike};
 use bench_sweep::campaign::sweep::{
@@ -231,11 +232,11 @@ fn end_unrecommended(
     let StoredSweep { csv, records, .. } = StoredSweep::read(directory)?;
     let sweep =
         bench_report::Sweep { records: &records, spec: Some(&spec), axis: spec.axis.as_ref(), limits: &[] };
-    let analysis = sweep.analyse(args.formats.fit_range());
+    let analysis = sweep.conclude(args.formats.fit_range());
     write_all(sweep, &analysis, &Outputs::next_to(&csv), &args.formats, args.plots.plots())?
         .print(args.runs.extent());
     if why.is::<FailedAlike>() {
-        output::print(sweep, &analysis, directory, args.runs.extent());
+        output::print(&analysis, Some(&spec), directory, args.runs.extent());
     }
     errln!("warning: {why}");
     let resume = invocation::resume_with("--skip-preflight", directory);
@@ -254,16 +255,16 @@ fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
 /// command that finishes a sweep which ended early.
 fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: Option<String>) -> ExitCode {
     let is_ok = !ended.stopped && ended.records.iter().all(RunRecord::is_ok);
-    let is_unmet = args.shard.is_none() && !unmet(&ended.records, &ended.spec.limits).is_empty();
+    let unmet = unmet(&conclude(&ended.records, View::new(&ended.spec.limits))).filter(|_| args.shard.is_none());
     let answer = args.fail_if.evaluate(&gate::stored(ended, directory), &args.limits, |sweep| match resume {
         Some(resume) => sweep.finished_by(resume),
         None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
         None => sweep,
     });
     answer.iter().for_each(gate::print);
-    if answer.is_none() && is_ok && is_unmet {
+    if let Some(condition) = unmet.filter(|_| answer.is_none() && is_ok) {
         Screen::new(args.runs.detail())
-            .note("to exit with status 3 if the limits are not met, add --fail-if unmet");
+            .note(&format!("to exit with status 3 if the limits are not met, add --fail-if {condition}"));
     }
     if is_ok { gate::exit_status(&answer) } else { ExitCode::FAILURE }
 }

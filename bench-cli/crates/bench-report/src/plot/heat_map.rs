@@ -14,7 +14,8 @@ use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::runs::nothing_to_draw;
 use super::style::{self, Colour, GRID, INK, Look, MUTED, VERMILION};
-use bench_sweep::analysis::advice::{Verdict, assess};
+use bench_sweep::analysis::advice::Verdict;
+use bench_sweep::analysis::conclusions::{Curve, Row};
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
@@ -42,11 +43,11 @@ pub fn has_heat_map(series: &[Series<'_>]) -> bool {
     [series.len(), columns(series).len()].iter().all(|side| (2..=MAX_SIDE).contains(side))
 }
 
-/// Draws the plot as SVG.
+/// Draws the plot as SVG, with the verdicts of `curves`.
 ///
 /// # Errors
 /// If no run is ok, or [`has_heat_map`] is false.
-pub fn draw(Content { series, limits, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn render(Content { series, limits, page, .. }: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Result<String> {
     ensure!(
         has_heat_map(series),
         "a heat map needs 2 to {MAX_SIDE} values on the horizontal axis, and as many series; sweep a second \
@@ -59,7 +60,7 @@ pub fn draw(Content { series, limits, page, .. }: Content<'_>) -> anyhow::Result
     let map = HeatMap::new(series, width);
     let looks = OUTLINES.into_iter().cycle();
     let regions: Vec<Region> =
-        limits.iter().zip(looks).map(|(limits, look)| map.region(limits, look)).collect();
+        limits.iter().enumerate().zip(looks).map(|(limits, look)| map.region(curves, limits, look)).collect();
     let mut entries: Vec<Entry> = regions.iter().map(|region| region.entry.clone()).collect();
     entries.extend([
         Entry::new(Symbol::Area(LOWEST), "lowest"),
@@ -70,11 +71,11 @@ pub fn draw(Content { series, limits, page, .. }: Content<'_>) -> anyhow::Result
         page,
         title: "Heat map of the configurations",
         subtitle: &[
-            "Each cell is the median of the runs that passed. Lighter is better; ×: no run passed.",
+            "Each cell is the median of the correct runs. Lighter is better; ×: no value.",
             if limits.is_empty() {
                 ""
             } else {
-                "Within an outline, one more run would meet all limits, with 95 % confidence."
+                "Outlined cells meet the limits reliably."
             },
         ],
         footer: layout::settings(series),
@@ -150,13 +151,13 @@ impl<'a> HeatMap<'a> {
         (self.left + column * self.cell_width, f64::from(top) + row * f64::from(ROW))
     }
 
-    fn region(&self, limits: &Limits, look: Look) -> Region {
+    fn region(&self, curves: &[Curve<'_>], (index, limits): (usize, &Limits), look: Look) -> Region {
         let (mut cells, mut unclear) = (BTreeSet::new(), 0);
-        for (row, series) in (0..).zip(self.series) {
-            for assessed in assess(series, limits) {
-                unclear += usize::from(assessed.verdict == Verdict::Unclear);
-                if assessed.verdict == Verdict::Pass {
-                    cells.insert((self.xs.partition_point(|&x| x < assessed.x) as i32, row));
+        for (row, curve) in (0..).zip(curves) {
+            for Row { point, verdicts, .. } in curve.rows() {
+                unclear += usize::from(verdicts[index] == Verdict::Unclear);
+                if verdicts[index] == Verdict::Pass {
+                    cells.insert((self.xs.partition_point(|&x| x < point.x) as i32, row));
                 }
             }
         }
@@ -240,6 +241,7 @@ impl<'a> HeatMap<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::compat::heat_map_plot as draw;
     use bench_sweep::examples::{example, with_max};
     use bench_test::options::value::Value;
 

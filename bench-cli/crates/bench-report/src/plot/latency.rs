@@ -19,9 +19,11 @@ use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::side_by_side;
 use super::style::{self, INK, Look};
+pub use crate::compat::latency_plot as draw;
 use crate::equation::{caveats, constant, equation};
 use bench_harness::plural::count;
-use bench_sweep::analysis::{Fit, FitError, FitRange, Metric, Series};
+use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::least_squares::Line;
@@ -47,16 +49,17 @@ const ROW_GAP: i32 = 18;
 /// because extending the axis that far would flatten the curves.
 const MAX_LIMIT_FACTOR: f64 = 1.25;
 
-/// Draws the plot as SVG, with a panel per series, all on the same axes.
+/// Draws the plot as SVG, with a panel per series, all on the same axes. `curves` have the lines of the series.
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Result<String> {
+    let Content { series, limits, recommended, page } = content;
     if side_by_side::applies(series) {
         return side_by_side::draw(content, "Latency", &[Metric::P50, Metric::P95, Metric::Max]);
     }
     let panels: Vec<LatencyPanel<'_>> =
-        series.iter().map(|series| LatencyPanel::new(series, page.fit_range)).collect();
+        series.iter().zip(curves).map(|(series, curve)| LatencyPanel::new(series, curve)).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
         bail!(nothing_to_draw(series));
     }
@@ -159,14 +162,14 @@ struct FittedCurve<'a> {
 }
 
 impl<'a> LatencyPanel<'a> {
-    fn new(series: &'a Series<'_>, range: FitRange) -> LatencyPanel<'a> {
+    fn new(series: &'a Series<'_>, curve: &Curve<'_>) -> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
-            all => format!("{ok} of {} passed", count(all, "run")),
+            all => format!("{ok} of {} correct", count(all, "run")),
         };
         let curves =
-            QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile, range)).collect();
+            QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile, curve)).collect();
         LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
     }
 
@@ -233,10 +236,10 @@ impl<'a> LatencyPanel<'a> {
 }
 
 impl<'a> FittedCurve<'a> {
-    fn new(series: &'a Series<'_>, quantile: Quantile, range: FitRange) -> FittedCurve<'a> {
+    fn new(series: &'a Series<'_>, quantile: Quantile, curve: &Curve<'_>) -> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
         let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
-        FittedCurve { quantile, runs, fit: range.fit(series, quantile) }
+        FittedCurve { quantile, runs, fit: curve.fits()[quantile as usize].1.clone() }
     }
 
     fn look(&self) -> Look {

@@ -5,6 +5,7 @@
 //!
 //! | module | part |
 //! |---|---|
+//! | [`figures`] | which plots apply to a sweep, and what each shows |
 //! | [`layout`] | title, subtitle and footer |
 //! | [`legend`] | the legend |
 //! | [`key`] | the legend of [`latency`], with the equations |
@@ -36,9 +37,10 @@ pub mod canvas;
 mod chart;
 pub mod distribution;
 pub mod effects;
+mod figures;
 mod file;
 mod frontier;
-mod heat_map;
+pub(crate) mod heat_map;
 mod key;
 mod labels;
 pub mod latency;
@@ -57,6 +59,8 @@ mod side_by_side;
 pub mod store;
 pub mod style;
 
+#[doc(hidden)]
+pub use self::figures::Figures;
 #[doc(hidden)]
 pub use self::file::font_warning;
 pub use self::file::{check_output, write};
@@ -117,6 +121,6 @@ pub const PLOTS: &[PlotKind] = &[
     ("frontier", "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
-    (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", heat_map::draw),
+    (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", crate::compat::heat_map_plot),
     (BREAKDOWN, "Where the median value spends its time", breakdown::draw),
 ];

@@ -1,7 +1,5 @@
 //! The output size of a plot: a screen, or a column of a paper.
 
-use bench_sweep::analysis::FitRange;
-
 use super::style::LINE;
 
 /// The font size of most text, in pixels.
@@ -25,7 +23,6 @@ pub struct Page {
     pub is_titled: bool,
     /// Whether to draw the published results of other people's nodes.
     pub(super) has_others: bool,
-    pub(super) fit_range: FitRange,
 }
 
 /// A column's width, and the physical size of a pixel in it.
@@ -41,18 +38,12 @@ impl Page {
 
     /// Creates a page for a screen, where each plot chooses its own width.
     pub const fn screen(is_titled: bool) -> Page {
-        Page { paper: None, is_titled, has_others: true, fit_range: FitRange::ALL }
+        Page { paper: None, is_titled, has_others: true }
     }
 
     /// Leaves out the published results of other people's nodes.
     pub const fn without_others(self) -> Page {
         Page { has_others: false, ..self }
-    }
-
-    /// Fits lines only to the runs within `fit_range`.
-    #[doc(hidden)]
-    pub const fn fitted_to(self, fit_range: FitRange) -> Page {
-        Page { fit_range, ..self }
     }
 
     /// Creates a page for a column of a paper that is `width_mm` wide. `font_size` is the size of most text

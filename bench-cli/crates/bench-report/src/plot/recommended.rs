@@ -7,9 +7,8 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::{self, Point};
 use super::style::INK;
-use bench_sweep::analysis::warning::ignores_timeout;
-use bench_sweep::analysis::{Advice, Metric, Series};
-use bench_sweep::spec::Limits;
+use bench_sweep::analysis::conclusions::Choice;
+use bench_sweep::analysis::{Conclusions, Series};
 
 /// Pixels around a star's centre that labels leave free.
 const STAR_RADIUS: f64 = 9.0;
@@ -28,34 +27,30 @@ pub struct Recommended {
 }
 
 impl Recommended {
-    /// Returns the same recommendations as the report: one per set of limits and combination of settings.
-    pub fn all(series: &[Series<'_>], limits: &[Limits]) -> Vec<Recommended> {
+    /// Marks what the decisions recommend. `series` are those of the conclusions, perhaps under other names.
+    pub(crate) fn from_conclusions(conclusions: &Conclusions<'_>, series: &[Series<'_>]) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
-        for series in Series::by_settings(series) {
-            for limits in limits {
-                let advice = Advice::on(&series, *limits);
-                let Some(best) = advice.best(Metric::MsgsPerOp) else { continue };
-                if ignores_timeout(&series, &best.series) {
+        for (_, decision) in conclusions.decisions() {
+            let Choice::Best(best) = decision.choice() else { continue };
+            for (one, is_unclear) in [(best, false)].into_iter().chain(decision.contender().map(|one| (one, true))) {
+                let run = one.runs[0];
+                let Some(own) = series.iter().find(|own| own.records.iter().any(|other| other.run == run.run)) else {
                     continue;
-                }
-                let contender = advice.contender(&series, Metric::MsgsPerOp);
-                for (one, is_unclear) in [(best, false)].into_iter().chain(contender.map(|one| (one, true))) {
-                    let same = all.iter_mut().find(|other| other.series == one.series && other.x == one.x);
-                    match (same, limits.name) {
-                        (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
-                        (Some(same), name) if same.is_unclear == is_unclear => {
-                            same.label += &format!(", {name}")
-                        }
-                        (same, name) => {
-                            // Custom limits have no name.
-                            let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
-                            let label =
-                                format!("{}{}{name}", one.label, if is_unclear { ": undecided" } else { "" });
-                            let new = Recommended { series: one.series.clone(), x: one.x, label, is_unclear };
-                            match same {
-                                Some(unclear) => *unclear = new,
-                                None => all.push(new),
-                            }
+                };
+                let Some(x) = own.x(run) else { continue };
+                let same = all.iter_mut().find(|other| other.series == own.name && other.x == x);
+                match (same, decision.limits().name) {
+                    (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
+                    (Some(same), name) if same.is_unclear == is_unclear => same.label += &format!(", {name}"),
+                    (same, name) => {
+                        // Custom limits have no name.
+                        let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
+                        let doubt = if is_unclear { ": undecided" } else { "" };
+                        let label = format!("{}{doubt}{name}", own.axis.label(&run.run));
+                        let new = Recommended { series: own.name.clone(), x, label, is_unclear };
+                        match same {
+                            Some(unclear) => *unclear = new,
+                            None => all.push(new),
                         }
                     }
                 }
@@ -135,6 +130,7 @@ mod tests {
     use crate::plot::{BREAKDOWN, Content, EFFECTS, HEAT_MAP, PLOTS};
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
+    use bench_sweep::spec::Limits;
 
     /// Two runs per timeout; longer timeouts cost fewer messages.
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {
@@ -177,7 +173,7 @@ mod tests {
         assert_eq!(labels(&records, &Limits::CHALLENGES), [of("hub", "200 ms for 3d, 3e")]);
         assert_eq!(labels(&records, &[own]), [of("hub", "100 ms")]);
         let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
-        let expected = ["hub, 5 nodes", "hub, 25 nodes"].map(|series| of(series, "100 ms for 3e"));
+        let expected = [of("hub, 5 nodes", "100 ms for 3e at 5 nodes"), of("hub, 25 nodes", "100 ms for 3e")];
         assert_eq!(labels(&grid, &Limits::CHALLENGES[1..]), expected);
     }
 
@@ -188,7 +184,7 @@ mod tests {
         let recommended = Recommended::all(&series, &Limits::CHALLENGES[1..]);
         for (name, _, draw) in PLOTS.iter().filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name)) {
             let svg = draw(Content { recommended: &recommended, ..Content::of(&series) }).unwrap();
-            for label in [">5 nodes: 100 ms for 3e<", ">25 nodes: 100 ms for 3e<"] {
+            for label in [">5 nodes: 100 ms for 3e at 5 nodes<", ">25 nodes: 100 ms for 3e<"] {
                 assert!(svg.contains(label), "{name}: {label}");
             }
         }

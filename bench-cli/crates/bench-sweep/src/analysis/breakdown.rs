@@ -1,10 +1,10 @@
 //! Explains the latency of a series by the routes of its values.
 
-use bench_harness::plural::count;
+use bench_harness::settings::{Faults, Settings};
 use bench_test::routes::{self, Followed, MessageUses, Routes};
 
-use super::{Fit, Series};
-use crate::record::{Quantile, RunRecord};
+use super::{Fit, MetricDef, Series};
+use crate::record::RunRecord;
 use crate::spec::Parameter;
 use crate::stats::median::Spread;
 
@@ -24,14 +24,23 @@ pub struct Breakdown {
 }
 
 impl Breakdown {
-    /// Returns a breakdown for each configuration in which the values of some run could be followed.
+    /// Returns a breakdown for each configuration whose runs have routes. Returns none if faults may have caused the
+    /// waits, or if the values of a configuration could not be followed, which puts the other routes in doubt.
     pub fn all(series: &Series<'_>) -> Vec<Breakdown> {
-        series.by_x().into_iter().filter_map(|point| Breakdown::new(series, point.x, point.label)).collect()
+        if faults(series).is_some() {
+            return Vec::new();
+        }
+        let traced = series.by_x().into_iter().filter(|point| series.at(point.x).any(|run| followed(run).is_some()));
+        traced.map(|point| Breakdown::new(series, point.x, point.label)).collect::<Option<_>>().unwrap_or_default()
     }
 
     /// Returns the time from the request until the last node shows the value.
     pub fn total_ms(&self) -> f64 {
-        self.network_ms + self.waited_ms + self.last_wait_ms
+        self.network_ms + self.wait_ms()
+    }
+
+    fn wait_ms(&self) -> f64 {
+        self.waited_ms + self.last_wait_ms
     }
 
     fn new(series: &Series<'_>, x: f64, label: String) -> Option<Breakdown> {
@@ -66,11 +75,20 @@ fn why_unknown(series: &Series<'_>) -> Option<String> {
     series.records.iter().find_map(why)
 }
 
-/// Formats the range of `values` as `1–2`, or as one number if its ends round alike.
+/// Names what disturbs the runs of `series`, if anything does.
+fn faults(series: &Series<'_>) -> Option<&'static str> {
+    let any = |has: fn(&Settings) -> bool| series.records.iter().any(|record| has(record.settings()));
+    if any(|settings| settings.nemesis.faults == Faults::partition()) {
+        return Some("partitions");
+    }
+    any(|settings| !settings.nemesis.faults.is_empty() || settings.message_faults.loss > 0.0).then_some("faults")
+}
+
+/// Formats the range of `values` as `1 to 2`, or as one number if its ends round alike.
 fn span(values: impl IntoIterator<Item = f64>, decimals: usize) -> String {
     let Some(Spread { min, max, .. }) = Spread::of(values) else { return String::new() };
     let (min, max) = (format!("{min:.decimals$}"), format!("{max:.decimals$}"));
-    if min == max { min } else { format!("{min}–{max}") }
+    if min == max { min } else { format!("{min} to {max}") }
 }
 
 /// Returns whether `values` differ by no more than noise and rounding would make them.
@@ -78,81 +96,67 @@ fn are_alike(values: impl IntoIterator<Item = f64>, rounding: f64) -> bool {
     Spread::of(values).is_none_or(|values| values.max <= 1.25 * values.min + rounding)
 }
 
-/// How long the median value waits to be sent on, over all configurations of a series.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Waits {
-    /// The axis is not the batch timeout, or the wait does not depend on it.
-    Milliseconds(String),
-    /// About the same number of timeouts everywhere.
-    Timeouts(String),
-    /// One number of timeouts up to some timeout, and another from the next one on.
-    Changing { up_to: (f64, String), from: (f64, String) },
+/// Returns each wait as a multiple of its batch timeout. Returns `None` if the axis is another parameter, or the waits
+/// do not grow with the timeout.
+fn in_timeouts(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64) -> Option<Vec<f64>> {
+    let multiples: Vec<f64> = all.iter().filter(|one| one.x > 0.0).map(|one| wait(one) / one.x).collect();
+    let is_constant = are_alike(all.iter().map(wait), 1.0) && !are_alike(all.iter().map(|one| one.x), 0.0);
+    (series.axis == Parameter::BatchTimeout && !multiples.is_empty() && !is_constant).then_some(multiples)
 }
 
-pub(super) fn waits(series: &Series<'_>, all: &[Breakdown]) -> Waits {
-    let batching: Vec<&Breakdown> = all.iter().filter(|one| one.x > 0.0).collect();
-    let timeouts: Vec<f64> = batching.iter().map(|one| one.waited_ms / one.x).collect();
-    let ms = || all.iter().map(|one| one.waited_ms);
-    let is_constant = are_alike(ms(), 1.0) && !are_alike(all.iter().map(|one| one.x), 0.0);
-    if series.axis != Parameter::BatchTimeout || timeouts.is_empty() || is_constant {
-        return Waits::Milliseconds(span(ms(), 0));
+/// Formats a wait as `2.0 to 4.0 times the batch timeout`, or else in milliseconds.
+fn duration(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64) -> String {
+    match in_timeouts(series, all, wait) {
+        Some(multiples) => format!("{} times the batch timeout", span(multiples, 1)),
+        None => format!("{} ms", span(all.iter().map(wait), 0)),
     }
-    let shown = |part: &[f64]| span(part.iter().copied(), 1);
+}
+
+/// Says where the wait changes from one multiple of the batch timeout to another, if it does.
+fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
+    let multiples = in_timeouts(series, all, Breakdown::wait_ms).filter(|all| !are_alike(all.iter().copied(), 0.1))?;
     let squares = |part: &[f64]| {
         let mean = part.iter().sum::<f64>() / part.len() as f64;
         part.iter().map(|one| (one - mean).powi(2)).sum::<f64>()
     };
-    let misfit = |&split: &usize| squares(&timeouts[..split]) + squares(&timeouts[split..]);
-    match (1..timeouts.len()).min_by(|a, b| misfit(a).total_cmp(&misfit(b))) {
-        Some(split) if !are_alike(timeouts.iter().copied(), 0.1) => Waits::Changing {
-            up_to: (batching[split - 1].x, shown(&timeouts[..split])),
-            from: (batching[split].x, shown(&timeouts[split..])),
-        },
-        _ => Waits::Timeouts(shown(&timeouts)),
-    }
+    let misfit = |&split: &usize| squares(&multiples[..split]) + squares(&multiples[split..]);
+    let split = (1..multiples.len()).min_by(|a, b| misfit(a).total_cmp(&misfit(b)))?;
+    let batching = &all[all.len() - multiples.len()..];
+    let [before, after] = [&multiples[..split], &multiples[split..]].map(|part| span(part.iter().copied(), 1));
+    let (last, first) = (&batching[split - 1].label, &batching[split].label);
+    Some(format!("The factor is {before} up to {last}, and {after} from {first} on."))
 }
 
-impl Waits {
-    pub(super) fn clause(&self, subject: &str) -> String {
-        match self {
-            Waits::Milliseconds(ms) => format!("{subject} waits {ms} ms in nodes"),
-            Waits::Timeouts(timeouts) => format!("{subject} waits {timeouts} timeouts in batches"),
-            Waits::Changing { up_to: (last, before), from: (first, after) } => {
-                format!("up to {last} ms {subject} waits {before} timeouts, from {first} ms on {after}")
-            }
-        }
+/// Says in one clause what causes the latency of `series`, whose line of the median is `fit`. Returns `None` unless
+/// the runs show that.
+pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
+    if let Some(faults) = faults(series) {
+        let is_unranked = fit.is_some_and(|fit| fit.line.slope.abs() <= fit.line.slope_margin());
+        let axis = series.axis.words();
+        return is_unranked.then(|| format!("each run has other {faults}, and so few runs cannot say which {axis} is fastest"));
     }
-}
-
-/// Explains a series, or says why that is impossible. Returns `None` if no routes were recorded, as in other workloads
-/// than `broadcast`. The waits are left out unless `with_waits`.
-pub fn explain(series: &Series<'_>, with_waits: bool) -> Option<String> {
     let all = Breakdown::all(series);
-    let Some(longest) = all.last() else { return why_unknown(series) };
-    let hops = match span(all.iter().map(|one| one.hops), 0) {
-        one if one == "1" => "1 hop".to_owned(),
+    let hops = match span(all.iter().map(|one| one.hops), 0).as_str() {
+        "" => return None,
+        "1" => "1 hop".to_owned(),
         hops => format!("{hops} hops"),
     };
-    let waits = if with_waits { format!("; {}", waits(series, &all).clause("it")) } else { String::new() };
-    let mut sentences =
-        vec![format!("The median value takes {hops} and {} ms on the network{waits}.", network(&all))];
-    if all.iter().any(|one| one.last_wait_ms > 0.0) {
-        let wait = if series.axis == Parameter::BatchTimeout && longest.x > 0.0 {
-            format!(
-                "{} timeouts",
-                span(all.iter().filter(|one| one.x > 0.0).map(|one| one.last_wait_ms / one.x), 1)
-            )
-        } else {
-            format!("{} ms", span(all.iter().map(|one| one.last_wait_ms), 0))
-        };
-        sentences.push(format!("In the last node it waits {wait} before reads show it."));
-    }
-    sentences.push(longest.messages.sentence());
-    let measured = series.by_x().iter().filter(|point| point.ok > 0).count();
-    if let Some(why) = why_unknown(series).filter(|_| all.len() < measured) {
-        sentences.push(format!("This covers {} of {}. {why}", all.len(), count(measured, "configuration")));
-    }
-    Some(sentences.join(" "))
+    let wait = duration(series, &all, Breakdown::wait_ms);
+    Some(format!("a typical value makes {hops} ({} ms), and waits in nodes for {wait}", network(&all)))
+}
+
+/// Adds the details to [`cause`], or says why the values were not followed. Returns `None` if no routes were recorded,
+/// as in other workloads than `broadcast`.
+pub(super) fn explain(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
+    let all = Breakdown::all(series);
+    let cause = cause(series, fit).map(|cause| cause + ".");
+    let Some(longest) = all.last() else { return cause.or_else(|| why_unknown(series)) };
+    let last_wait = all.iter().any(|one| one.last_wait_ms > 0.0).then(|| {
+        let wait = duration(series, &all, |one| one.last_wait_ms);
+        format!("Of that, it waits in the last node for {wait} before reads show it.")
+    });
+    let sentences = [cause, change(series, &all), last_wait, Some(longest.messages.sentence()), unseen(series, &all)];
+    Some(sentences.into_iter().flatten().collect::<Vec<_>>().join(" "))
 }
 
 /// Formats the time on the network, as one number if it hardly varies.
@@ -163,47 +167,26 @@ fn network(all: &[Breakdown]) -> String {
     }
 }
 
-/// Says why the intercept of `fit`, the line of the median, is not the time on the network. Returns `None` if it is,
-/// or if the routes do not show why.
-pub fn intercept(series: &Series<'_>, fit: &Fit) -> Option<String> {
+/// Says by how much stable latency understates the time until the last node has a value, if that is noticeable.
+fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     const MIN_MS: f64 = 10.0;
-    let mut all = Breakdown::all(series);
-    all.retain(|one| fit.range().contains(&one.x));
-    let on_network = Spread::of(all.iter().map(|one| one.network_ms))?.median;
-    let lower_by = on_network - fit.line.intercept;
-    if series.axis != Parameter::BatchTimeout || lower_by.abs() <= fit.line.intercept_margin().max(MIN_MS) {
-        return None;
-    }
-    let points = series.by_x();
-    let unseen = all.iter().filter_map(|one| {
-        Some(one.total_ms() - points.iter().find(|point| point.x == one.x)?.latency(Quantile::P50)?.median)
-    });
-    let unseen = Spread::of(unseen).filter(|unseen| lower_by > 0.0 && unseen.median > MIN_MS).map(|unseen| {
-        format!("stable latency ends at the last read without the value, about {:.0} ms early", unseen.median)
-    });
-    let is_proportional = match waits(series, &all) {
-        Waits::Timeouts(_) => true,
-        Waits::Milliseconds(_) => all.iter().all(|one| one.waited_ms <= MIN_MS),
-        Waits::Changing { .. } => false,
-    };
-    let wait = (!is_proportional).then(|| "the wait is not proportional to the timeout".to_owned());
-    let reasons: Vec<String> = unseen.into_iter().chain(wait).collect();
-    (!reasons.is_empty())
-        .then(|| format!("The intercept is not the network time: {}.", reasons.join(", and ")))
+    let gaps = all.iter().filter_map(|one| Some(one.total_ms() - MetricDef::MEDIAN.spread(series.at(one.x))?.median));
+    let gap = Spread::of(gaps).map(|gaps| gaps.median).filter(|&gap| gap > MIN_MS)?;
+    Some(format!("Maelstrom measures latency by reads. Values reach the last node about {gap:.0} ms later than it reports."))
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use std::time::Duration;
 
     use bench_test::routes::{Cost, Slowest};
 
     use super::*;
     use crate::examples::example;
-    use crate::record::Distribution;
+    use crate::record::{Distribution, Quantile};
 
     /// Returns two runs at each default timeout, whose values take two hops and 200 ms on the network.
-    pub(in crate::analysis) fn swept(
+    fn swept(
         medians: [u64; 6],
         waits: [u64; 6],
         last_wait_percent: u64,
@@ -228,27 +211,49 @@ pub(super) mod tests {
 
     const TIMEOUTS: [u64; 6] = [50, 100, 150, 300, 500, 800];
 
+    fn said(records: &[RunRecord]) -> Option<String> {
+        let series = &Series::group(records)[0];
+        explain(series, Fit::of(series, Quantile::P50).ok().as_ref())
+    }
+
     #[test]
     fn the_waits_of_all_timeouts_are_described() {
         for (waits, last_wait_percent, expected) in [
-            (TIMEOUTS, 0, "2 hops and 200 ms on the network; it waits 1.0 timeouts in batches. 100 %"),
-            (TIMEOUTS, 50, "batches. In the last node it waits 0.5 timeouts before reads show it."),
-            ([50, 100, 150, 150, 250, 400], 0, "; up to 150 ms it waits 1.0 timeouts, from 300 ms on 0.5. "),
-            ([70; 6], 0, "; it waits 70 ms in nodes. "),
+            (TIMEOUTS, 0, "2 hops (200 ms), and waits in nodes for 1.0 times the batch timeout. 100 %"),
+            (TIMEOUTS, 50, "1.5 times the batch timeout. Of that, it waits in the last node for 0.5 times"),
+            ([50, 100, 150, 150, 250, 400], 0, "0.5 to 1.0 times the batch timeout. The factor is 1.0 up to 150 ms, and 0.5 from 300 ms on."),
+            ([70; 6], 0, "waits in nodes for 70 ms. "),
         ] {
-            let said = explain(&Series::group(&swept(TIMEOUTS, waits, last_wait_percent))[0], true).unwrap();
+            let said = said(&swept(TIMEOUTS, waits, last_wait_percent)).unwrap();
             assert!(said.contains(expected), "{said}");
         }
     }
 
     #[test]
-    fn an_intercept_is_explained_only_if_it_differs() {
-        let said = |intercept: u64| {
-            let records = swept(TIMEOUTS.map(|timeout| timeout + intercept), TIMEOUTS, 0);
-            let series = &Series::group(&records)[0];
-            super::intercept(series, &Fit::of(series, Quantile::P50).unwrap())
+    fn the_gap_to_stable_latency_is_explained_only_if_there_is_one() {
+        let said = |intercept: u64| said(&swept(TIMEOUTS.map(|timeout| timeout + intercept), TIMEOUTS, 0)).unwrap();
+        assert!(!said(200).contains("by reads") && !said(300).contains("by reads"));
+        assert!(said(80).ends_with("about 120 ms later than it reports."));
+    }
+
+    #[test]
+    fn time_behind_a_partition_is_not_counted_as_timeouts() {
+        let partitioned = |medians| {
+            let mut records = swept(medians, [6000; 6], 0);
+            records.iter_mut().for_each(|record| record.run.settings.nemesis.faults = Faults::partition());
+            said(&records)
         };
-        assert_eq!([said(200), said(300)], [None, None]);
-        assert!(said(80).unwrap().ends_with("the last read without the value, about 120 ms early."));
+        assert_eq!(partitioned(TIMEOUTS), None);
+        assert!(partitioned([6000, 300, 5000, 200, 7000, 900]).unwrap().starts_with("each run has other partitions"));
+    }
+
+    #[test]
+    fn no_route_is_claimed_if_one_configuration_cannot_be_followed() {
+        let mut records = swept(TIMEOUTS, TIMEOUTS, 0);
+        for record in &mut records[..2] {
+            let distribution = record.measured.distribution.take();
+            record.measured.distribution = distribution.map(|one| one.with_routes(Some(Err("ranges".to_owned()))));
+        }
+        assert_eq!(said(&records), Some(routes::unknown("ranges")));
     }
 }

@@ -8,7 +8,7 @@ use bench_test::options::engine::{ClockKind, EngineKind};
 
 use super::series::Series;
 use super::warning::{Subject, Warning};
-use crate::record::RunRecord;
+use crate::record::{MaybeMissing as _, RunRecord};
 
 impl Warning {
     /// Warns about each series whose node did something wrong in runs that are ok.
@@ -27,7 +27,7 @@ impl Warning {
         let finding = |record: &&RunRecord| {
             let is_simulated = record.run.engine == EngineKind::Simulated && !record.fell_back();
             let clock = if is_simulated { ClockKind::Simulated } else { ClockKind::Real };
-            few_operations(record.settings(), record.metrics()?.operations, clock)
+            few_operations(record.settings(), record.metrics()?.operations.known()?, clock)
         };
         let findings: Vec<_> = records.iter().filter(|record| record.is_ok()).filter_map(finding).collect();
         let (first, runs) = (findings.first()?, count(records.len(), "run"));

@@ -5,7 +5,8 @@ use std::fmt;
 use bench_test::options::durations::milliseconds;
 
 use super::advice::Advice;
-use super::{Analysis, Fit, Metric, Series};
+use super::conclusions::Fits;
+use super::{Fit, Metric, Series};
 use crate::record::Quantile;
 use crate::spec::Parameter;
 use crate::stats::groups::Groups;
@@ -24,12 +25,15 @@ pub struct Crossing {
 impl Crossing {
     /// Returns the crossing that ends the recommended series' passes. If nothing passes, returns the highest crossing
     /// of all series, with the name of that series.
-    pub fn of<'a>(analysis: &'a Analysis<'_>, advice: &Advice) -> Option<(&'a str, Crossing)> {
+    pub(super) fn of<'a, 'r: 'a>(
+        fitted: impl Iterator<Item = (&'a Series<'r>, &'a Fits)>,
+        advice: &Advice,
+    ) -> Option<(&'a str, Crossing)> {
         /// How far beyond the longest measured timeout a line is trusted, as a factor.
         const MAX_REACH: f64 = 4.0;
         let best = advice.best(Metric::MsgsPerOp);
         let limits = [(Quantile::P50, advice.limits.median), (Quantile::Max, advice.limits.max)];
-        let candidates = analysis.by_series().filter(|(series, _)| {
+        let candidates = fitted.filter(|(series, _)| {
             series.axis == Parameter::BatchTimeout && best.is_none_or(|best| best.series == series.name)
         });
         let crossings = candidates.filter_map(|(series, fits)| {
@@ -86,7 +90,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::analysis::FitRange;
+    use crate::analysis::{View, conclude};
     use crate::examples::with_max;
     use crate::record::RunRecord;
     use crate::spec::Limits;
@@ -98,10 +102,9 @@ mod tests {
         };
         let records: Vec<RunRecord> =
             [200, 400, 600, 800].into_iter().flat_map(|timeout| [1, 2, 3].map(|n| run(timeout, n))).collect();
-        let analysis = Analysis::new(Series::group(&records), FitRange::ALL);
         let limits = Limits { max: Some(Duration::from_millis(limit_ms)), ..Limits::default() };
-        Crossing::of(&analysis, &Advice::on(analysis.series(), limits))
-            .map(|(_, crossing)| crossing.to_string())
+        let conclusions = conclude(&records, View::new(&[limits]));
+        conclusions.scenarios()[0].decisions()[0].crossing().map(|(_, crossing)| crossing.to_string())
     }
 
     #[test]

@@ -56,40 +56,6 @@ impl fmt::Display for FitRange {
     }
 }
 
-/// The series of a sweep with their fitted lines. Reports take it, so that they all show the same lines.
-#[doc(hidden)]
-#[derive(Clone, Debug)]
-pub struct Analysis<'a> {
-    series: Vec<Series<'a>>,
-    fits: Vec<Fits>,
-}
-
-/// The line of each quantile of a series, or why it has none.
-#[doc(hidden)]
-pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
-
-impl<'a> Analysis<'a> {
-    /// Fits each quantile of each series to the runs within `range`.
-    pub fn new(series: Vec<Series<'a>>, range: FitRange) -> Analysis<'a> {
-        let fits = |one| Quantile::ALL.map(|quantile| (quantile, range.fit(one, quantile)));
-        Analysis { fits: series.iter().map(fits).collect(), series }
-    }
-
-    pub fn series(&self) -> &[Series<'a>] {
-        &self.series
-    }
-
-    pub fn by_series(&self) -> impl Iterator<Item = (&Series<'a>, &Fits)> {
-        self.series.iter().zip(&self.fits)
-    }
-
-    /// Iterates over the lines that could be fitted, by series and then by quantile.
-    pub fn lines(&self) -> impl Iterator<Item = (&Series<'a>, Quantile, &Fit)> {
-        self.by_series().flat_map(|(series, fits)| {
-            fits.iter().filter_map(move |(quantile, fit)| Some((series, *quantile, fit.as_ref().ok()?)))
-        })
-    }
-}
 
 /// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,10 +1,11 @@
-//! The metrics used to compare runs and to check them against limits. Lower is better for all of them.
+//! The metrics that are predicted, compared and limited: a selection from [`MetricDef::ALL`].
 
 use std::time::Duration;
 
 use bench_test::options::durations::milliseconds;
 
-use crate::record::{Quantile, RunRecord};
+use super::metric_table::MetricDef;
+use crate::record::RunRecord;
 use crate::spec::Limits;
 
 /// A quantity that is measured in each run.
@@ -27,44 +28,36 @@ impl Metric {
     /// The metrics that [`Limits`] can constrain.
     pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
+    /// Returns the metric's entry in the table.
+    #[doc(hidden)]
+    pub const fn def(self) -> &'static MetricDef {
+        match self {
+            Metric::MsgsPerOp => MetricDef::MSGS_PER_OP,
+            Metric::P50 => MetricDef::MEDIAN,
+            Metric::P95 => MetricDef::P95,
+            Metric::Max => MetricDef::MAX,
+        }
+    }
+
     /// Returns the short name used in tables.
     pub const fn label(self) -> &'static str {
-        match self {
-            Metric::MsgsPerOp => "msgs/op",
-            Metric::P50 => "median",
-            Metric::P95 => "p95",
-            Metric::Max => "max",
-        }
+        self.def().label
     }
 
     /// Returns the name used in sentences.
     #[doc(hidden)]
     pub const fn noun(self) -> &'static str {
-        match self {
-            Metric::MsgsPerOp => "msgs/op",
-            Metric::P50 => "median latency",
-            Metric::P95 => "p95 latency",
-            Metric::Max => "max latency",
-        }
+        self.def().noun
     }
 
     /// Returns the metric's value in `record`, or `None` if the run is not ok or lacks the metric.
     pub fn of(self, record: &RunRecord) -> Option<f64> {
-        let latency = |quantile| record.latency(quantile).map(milliseconds);
-        match self {
-            Metric::MsgsPerOp => record.msgs_per_op().filter(|_| record.is_ok()),
-            Metric::P50 => latency(Quantile::P50),
-            Metric::P95 => latency(Quantile::P95),
-            Metric::Max => latency(Quantile::Max),
-        }
+        self.def().of(record)
     }
 
     /// Returns the step to which values are rounded. Maelstrom reports latencies in whole milliseconds.
     pub const fn resolution(self) -> f64 {
-        match self {
-            Metric::MsgsPerOp => 0.0,
-            Metric::P50 | Metric::P95 | Metric::Max => 1.0,
-        }
+        self.def().resolution
     }
 
     /// Returns ln(`value` + resolution), for tests that assume noise proportional to the value. Adding the
@@ -80,18 +73,12 @@ impl Metric {
 
     /// Returns the number of decimal places to display.
     pub const fn decimals(self) -> usize {
-        match self {
-            Metric::MsgsPerOp => 2,
-            Metric::P50 | Metric::P95 | Metric::Max => 0,
-        }
+        self.def().decimals
     }
 
     /// Formats a value of this metric. Latencies get the suffix `ms`.
     pub fn show(self, value: f64) -> String {
-        match self {
-            Metric::MsgsPerOp => format!("{value:.2}"),
-            Metric::P50 | Metric::P95 | Metric::Max => format!("{value:.0} ms"),
-        }
+        self.def().show(value)
     }
 }
 

@@ -1,11 +1,12 @@
 //! Analyses the records of a sweep.
 //!
-//! Nothing here does I/O: records go in, numbers and verdicts come out.
+//! Nothing here does I/O. Start with [`conclude`]: rows go in, and [`Conclusions`] come out. It uses these modules:
 //!
 //! | module | what it answers |
 //! |---|---|
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
-//! | [`metric`] | which metrics of a run are limited and compared, and whether a run stays below limits |
+//! | [`metric_table`] | what is measured in a run |
+//! | [`metric`] | which metrics are limited and compared, and whether a run stays below limits |
 //! | [`names`] | how a run is described, and how sweeps differ |
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
@@ -27,6 +28,8 @@ pub mod breakdown;
 #[doc(hidden)]
 pub mod caveat;
 pub mod compare;
+#[doc(hidden)]
+pub mod conclusions;
 pub mod conditions;
 mod coverage;
 #[doc(hidden)]
@@ -34,6 +37,7 @@ pub mod crossing;
 pub mod effects;
 pub mod fit;
 pub mod metric;
+mod metric_table;
 pub mod names;
 pub mod pareto;
 pub mod parity;
@@ -44,11 +48,15 @@ pub mod warning;
 
 pub use crate::stats::least_squares::{FitError, Line};
 pub use advice::Advice;
+#[doc(hidden)]
+pub use conclusions::{Conclusions, View, conclude};
 pub use conditions::Conditions;
 pub use fit::Fit;
 #[doc(hidden)]
-pub use fit::{Analysis, FitRange};
+pub use fit::FitRange;
 pub use metric::Metric;
+#[doc(hidden)]
+pub use metric_table::MetricDef;
 pub use series::Series;
 pub use threshold::Threshold;
 pub use warning::Warning;

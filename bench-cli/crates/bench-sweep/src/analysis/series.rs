@@ -77,6 +77,10 @@ impl<'a> Series<'a> {
     /// Like [`Series::group`], but uses the given `names`, so that the series of several sweeps are named
     /// alike.
     pub fn group_named(names: &Names, records: &'a [RunRecord]) -> Vec<Series<'a>> {
+        Series::group_runs(names, records)
+    }
+
+    pub(super) fn group_runs(names: &Names, records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Series<'a>> {
         let mut series: HashMap<String, Series<'a>> = HashMap::new();
         for record in records {
             let new = |name: &String| Series {

@@ -8,9 +8,11 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
+use bench_harness::plural::count;
+use bench_harness::settings::WorkloadKind;
 use bench_test::options::value::Value;
 
-use super::Series;
+use super::{MetricDef, Series};
 use crate::record::columns::{Cell, Column};
 use crate::record::{RunRecord, columns};
 use crate::stats::median::Spread;
@@ -19,7 +21,10 @@ use crate::stats::median::Spread;
 #[derive(Clone, Debug)]
 pub struct Threshold {
     scope: Aggregation,
+    /// The column of a broadcast run, if `metric` is given.
     column: &'static Column,
+    /// The metric whose heading was named. Its column depends on the workload.
+    metric: Option<&'static MetricDef>,
     comparison: Operator,
     value: Value,
 }
@@ -56,7 +61,7 @@ impl Threshold {
     /// run also counts as a crossing, since nothing could be checked.
     pub fn crossings(&self, records: &[RunRecord]) -> Vec<String> {
         match self.evaluate(records) {
-            (0, _) => vec![format!("no run has a value of {}", self.column.name)],
+            (0, _) => vec![format!("no run has a value of {}", self.name())],
             (_, crossings) => crossings,
         }
     }
@@ -66,12 +71,22 @@ impl Threshold {
         let values: Vec<_> = Series::group(records).iter().flat_map(|series| self.values(series)).collect();
         let crossings = values.iter().filter(|(_, value)| self.holds(value));
         let message =
-            |(name, value): &(String, Value)| format!("{name}: {} is {}", self.column.name, quoted(value));
+            |(runs, value): &(String, Value)| format!("{} is {} in {runs}", self.name(), self.show(value));
         (values.len(), crossings.map(message).collect())
     }
 
-    pub(crate) fn column(&self) -> &'static Column {
-        self.column
+    /// Returns the heading or the column that the threshold names.
+    pub(crate) fn name(&self) -> &'static str {
+        self.metric.map_or(self.column.name, |metric| metric.label)
+    }
+
+    pub(crate) fn cell(&self, record: &RunRecord) -> Cell {
+        self.metric.map_or(self.column, |metric| metric.column(record.settings().workload)).cell(record)
+    }
+
+    fn show(&self, value: &Value) -> String {
+        let unit = self.metric.map_or("", |metric| metric.unit);
+        format!("{} {unit}", quoted(value)).trim_end().to_owned()
     }
 
     /// Returns whether the threshold is about single runs, so that a part of a sweep can be checked by itself.
@@ -81,8 +96,8 @@ impl Threshold {
 
     /// Returns the values to test, one per point or per run, each with a label for messages.
     fn values(&self, series: &Series<'_>) -> Vec<(String, Value)> {
-        let name = |record: &RunRecord| format!("{}, {}", series.name, series.axis.label(&record.run));
-        let value = |record: &RunRecord| match self.column.cell(record) {
+        let name = |record: &RunRecord| format!("{} at {}", series.name, series.axis.label(&record.run));
+        let value = |record: &RunRecord| match self.cell(record) {
             Cell::Empty => None,
             Cell::Count(count) => Some(Value::number(count as f64)),
             Cell::Number(number) => Some(Value::number(number)),
@@ -90,15 +105,15 @@ impl Threshold {
             Cell::Text(text) => Some(Value::Word(text)),
         };
         if self.scope == Aggregation::EveryRun {
-            let run = |record: &&RunRecord| format!("{}, repetition {}", name(record), record.run.repetition);
+            let run = |record: &&RunRecord| format!("run {} of {}", record.run.repetition, name(record));
             return series.records.iter().filter_map(|record| Some((run(record), value(record)?))).collect();
         }
         let points = series.records.chunk_by(|one, other| series.x(one) == series.x(other));
         let median = |point: &[&RunRecord]| {
             let usable = point.iter().filter(|record| record.is_ok());
-            let numbers = usable.filter_map(|record| value(record)?.as_number());
-            let median = Spread::of(numbers)?.median;
-            Some((format!("{}, median", name(point.first()?)), Value::number(median)))
+            let numbers: Vec<f64> = usable.filter_map(|record| value(record)?.as_number()).collect();
+            let runs = format!("{} (median of {})", name(point.first()?), count(numbers.len(), "run"));
+            Some((runs, Value::number(Spread::of(numbers)?.median)))
         };
         points.filter_map(median).collect()
     }
@@ -117,7 +132,7 @@ impl Threshold {
     fn ensure_can_hold(&self) -> Result<(), String> {
         const FRACTIONS: [&str; 3] = ["ok_fraction", "message_loss", "message_duplication"];
         const CHOICES: [&str; 6] = ["engine", "strategy", "status", "valid", "late", "clock"];
-        let (name, sign) = (self.column.name, self.comparison.0);
+        let (name, sign) = (self.name(), self.comparison.0);
         let Value::Word(word) = &self.value else {
             let (most, range) =
                 if FRACTIONS.contains(&name) { (1.0, "between 0 and 1") } else { (f64::MAX, "at least 0") };
@@ -158,14 +173,9 @@ impl FromStr for Threshold {
             .ok_or_else(|| format!("{example}; comparisons are > >= < <= == !="))?;
         let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
         let value = ['"', '\''].into_iter().find_map(unquoted).unwrap_or(value);
-        // The headings of the tables stand for their columns.
-        let full_name = match name.to_lowercase().as_str() {
-            "msgs/op" => "msgs_per_op".to_owned(),
-            "median" => "stable_p50_ms".to_owned(),
-            heading @ ("p95" | "p99" | "max") => format!("stable_{heading}_ms"),
-            other => other.to_owned(),
-        };
-        let column = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(&full_name));
+        let metric = MetricDef::from_label(name);
+        let named = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(name));
+        let column = metric.map(|metric| metric.column(WorkloadKind::default())).or(named);
         let column = column.ok_or_else(|| {
             let names = || columns::all().iter().map(|column| column.name);
             let meant = match name.to_lowercase().as_str() {
@@ -192,7 +202,7 @@ impl FromStr for Threshold {
             }
             _ => Value::word(value),
         };
-        let threshold = Threshold { scope, column, comparison, value };
+        let threshold = Threshold { scope, column, metric, comparison, value };
         threshold.ensure_can_hold().map(|()| threshold)
     }
 }
@@ -211,7 +221,7 @@ fn quoted(value: &Value) -> String {
 impl fmt::Display for Threshold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scope = if self.scope == Aggregation::EveryRun { EVERY_RUN } else { "" };
-        write!(f, "{scope}{} {} {}", self.column.name, self.comparison.0, quoted(&self.value))
+        write!(f, "{scope}{} {} {}", self.name(), self.comparison.0, quoted(&self.value))
     }
 }
 

@@ -10,9 +10,10 @@ use bench_test::options::durations::milliseconds;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::caveat::{self, Caveat};
-use super::fit::{Analysis, Fit, Fits};
+use super::conclusions::{Curve, Fits};
+use super::fit::Fit;
 use super::series::Series;
-use crate::record::{Quantile, RunRecord};
+use crate::record::{MaybeMissing as _, Quantile, RunRecord};
 use crate::spec::{Node, Parameter};
 use crate::stats::least_squares::FitError;
 use crate::stats::median::Spread;
@@ -43,21 +44,17 @@ impl fmt::Display for Warning {
 
 impl Warning {
     /// Returns all warnings, in this order: lost values, timing problems, bad fits, missing fits.
-    #[doc(hidden)]
-    pub fn all(analysis: &Analysis<'_>) -> Vec<Warning> {
-        let series = analysis.series();
+    pub(super) fn all(series: &[Series<'_>], curves: &[Curve<'_>]) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
         warnings.extend(Warning::of_nodes(series));
         warnings.extend(Warning::timing(series));
         warnings
             .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
+        warnings.extend(Warning::unread_timeouts(series));
         let mut missing = Vec::new();
-        for (series, lines) in analysis.by_series() {
-            if let Some(flat) = Warning::flat(series) {
-                warnings.push(flat);
-                continue;
-            }
+        for curve in curves.iter().filter(|curve| !is_flat(curve.series())) {
+            let (series, lines) = (curve.series(), curve.fits());
             warnings.extend(Warning::misfit(series, lines));
             let varying = lines.iter().filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
             missing.extend(varying.filter_map(|(_, fit)| fit.as_ref().err()).map(|reason| Warning {
@@ -106,6 +103,19 @@ impl Warning {
         Warning { subject: Subject::Latency, text }
     }
 
+    /// Warns about each flat series, unless another series shows that the same program reads its batch timeout.
+    pub(crate) fn unread_timeouts(all: &[Series<'_>]) -> Vec<Warning> {
+        let node = |series: &Series<'_>| series.records.first().map(|record| (record.run.node.clone(), record.series()));
+        let has_slope = |series: &Series<'_>| {
+            Quantile::ALL.into_iter().any(|quantile| Fit::of(series, quantile).is_ok_and(|fit| !fit.may_be_flat()))
+        };
+        let is_read = |flat: &Series<'_>| {
+            let mut others = all.iter().filter(|other| other.name != flat.name && node(other) == node(flat));
+            others.any(|other| !is_flat(other) && (has_slope(other) || messages_vary(other)))
+        };
+        all.iter().filter_map(|series| Warning::flat(series).filter(|_| !is_read(series))).collect()
+    }
+
     /// Warns if the node appears to ignore its batch timeout.
     pub fn flat(series: &Series<'_>) -> Option<Warning> {
         is_flat(series).then(|| {
@@ -116,8 +126,7 @@ impl Warning {
             } else {
                 format!(
                     ": does the node read {BATCH_TIMEOUT_VARIABLE}? This environment variable holds the timeout in \
-                     milliseconds; in Python: timeout = int(os.environ[\"{BATCH_TIMEOUT_VARIABLE}\"]) / 1000. For a \
-                     flag, add --node-args '--batch-timeout={{batch_timeout}}'"
+                     milliseconds. For a flag, add --node-args '--batch-timeout={{batch_timeout}}'"
                 )
             };
             let text = format!("{}: latency does not depend on the batch timeout{advice}", series.name);
@@ -300,9 +309,12 @@ fn lost_nearly_all(record: &RunRecord) -> bool {
         return false;
     }
     record.metrics().is_some_and(|metrics| {
-        let lost = metrics.lost_count + metrics.never_read_count;
-        let slow = metrics.stable.is_some_and(|stable| stable.p50 >= record.settings().recovery);
-        slow || lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count as f64
+        let is_lost = || {
+            let lost = metrics.lost_count.known()? + metrics.never_read_count.known()?;
+            Some(lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count.known()? as f64)
+        };
+        let median = metrics.stable.and_then(|stable| stable.p50.known());
+        median.is_some_and(|median| median >= record.settings().recovery) || is_lost() == Some(true)
     })
 }
 

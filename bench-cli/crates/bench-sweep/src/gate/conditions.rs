@@ -4,20 +4,22 @@ use std::str::FromStr;
 
 use bench_harness::plural::count;
 
-use super::{Checks, Gate, GatedSweep};
-use crate::analysis::{Series, Threshold};
-use crate::record::RunRecord;
+use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::analysis::conclusions::{Candidate, Decision, Obstacle};
+use crate::analysis::{Conclusions, Threshold};
 use crate::record::columns::Cell;
-use crate::spec::Limits;
+use crate::spec::names::first_names;
 
-/// The name of [`Condition::Unmet`].
 const UNMET: &str = "unmet";
+const UNMET_ANYWHERE: &str = "unmet-anywhere";
 
 /// A value of `--fail-if`.
 #[derive(Clone, Debug)]
 pub enum Condition {
     /// For at least one of the sweep's sets of limits, no configuration stays within it in all of its runs.
     Unmet,
+    /// As `Unmet`, within at least one combination of settings.
+    UnmetAnywhere,
     Threshold(Threshold),
 }
 
@@ -32,23 +34,28 @@ impl FromStr for Condition {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Condition, String> {
-        if text.trim().eq_ignore_ascii_case(UNMET) {
-            return Ok(Condition::Unmet);
+        match text.trim().to_lowercase().as_str() {
+            UNMET => return Ok(Condition::Unmet),
+            UNMET_ANYWHERE => return Ok(Condition::UnmetAnywhere),
+            _ => {}
         }
-        let with_hint = |error| format!("{error}\n'{UNMET}' fails if no configuration meets the limits");
+        let with_hint = |error| {
+            format!("{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings")
+        };
         text.parse().map(Condition::Threshold).map_err(with_hint)
     }
 }
 
 /// Decides whether any of `conditions` holds. A failed run fails the gate too, since it has no values to check.
-pub fn conditions(sweep: &GatedSweep<'_>, conditions: &[Condition], limits: &[Limits]) -> Gate {
+pub fn conditions(sweep: &GatedSweep<'_>, conditions: &[Condition], conclusions: &Conclusions<'_>) -> Gate {
     let mut checks = Checks::default();
     sweep.check_progress(&mut checks);
     sweep.doubt_uneven_runs(&mut checks);
     let is_whole = checks.doubt.is_none() && !sweep.records.is_empty();
     let check = |condition: &Condition| match condition {
         Condition::Threshold(threshold) => check_threshold(sweep, threshold, is_whole, &mut checks),
-        Condition::Unmet => check_unmet(sweep, limits, is_whole, &mut checks),
+        Condition::Unmet => check_unmet(UNMET, sweep, conclusions, is_whole, &mut checks),
+        Condition::UnmetAnywhere => check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks),
     };
     let covered = conditions.iter().map(check).collect();
     let failed = sweep.records.iter().filter(|run| run.is_result() && !run.is_ok()).count();
@@ -64,13 +71,12 @@ fn check_threshold(
     is_whole: bool,
     checks: &mut Checks,
 ) -> String {
-    let (column, (values, mut crossings)) = (threshold.column(), threshold.evaluate(sweep.records));
-    let lacking = sweep.records.iter().filter(|run| run.is_ok() && column.cell(run) == Cell::Empty).count();
+    let (name, (values, crossings)) = (threshold.name(), threshold.evaluate(sweep.records));
+    let lacking = sweep.records.iter().filter(|run| run.is_ok() && threshold.cell(run) == Cell::Empty).count();
     if values == 0 && is_whole {
-        crossings = threshold.crossings(sweep.records);
+        checks.failures.push(format!("{threshold} cannot be checked: no run has a value of {name}"));
     } else if lacking > 0 {
-        checks
-            .doubt(format!("{} is empty in {}", column.name, count(lacking, "passed run")), sweep.repeated());
+        checks.doubt(format!("{name} is empty in {}", count(lacking, "correct run")), sweep.repeated());
     }
     checks.passed += values.saturating_sub(crossings.len());
     if !crossings.is_empty() {
@@ -79,29 +85,71 @@ fn check_threshold(
     format!("{threshold} holds nowhere")
 }
 
-fn check_unmet(sweep: &GatedSweep<'_>, limits: &[Limits], is_whole: bool, checks: &mut Checks) -> String {
-    let unmet = unmet(sweep.records, limits);
-    checks.passed += limits.len() - unmet.len();
-    if limits.is_empty() {
-        checks
-            .failures
-            .push(format!("{UNMET} holds:\n  the sweep has no limits; add --limit or --max-latency"));
-    } else if !unmet.is_empty() && is_whole {
-        // Otherwise a missing run may yet meet the limits.
-        checks.failures.push(format!("{UNMET} holds:\n  {}", unmet.join("\n  ")));
+/// Checks `condition`, which is [`UNMET`] or [`UNMET_ANYWHERE`]. Neither uses a prediction interval, so both work in
+/// a CI job that runs each configuration only once.
+fn check_unmet(
+    condition: &str,
+    sweep: &GatedSweep<'_>,
+    conclusions: &Conclusions<'_>,
+    is_whole: bool,
+    checks: &mut Checks,
+) -> String {
+    let (mut failures, mut tolerated) = (Vec::new(), Vec::new());
+    if conclusions.limits().is_empty() {
+        failures.push("the sweep has no limits; add --limit or --max-latency".to_owned());
     }
-    "a configuration meets the limits in every run".to_owned()
+    for (index, limits) in conclusions.limits().iter().enumerate() {
+        let decisions: Vec<&Decision<'_>> = conclusions.decisions_on(index).map(|(_, decision)| decision).collect();
+        let unmet: Vec<&Decision<'_>> = decisions.iter().copied().filter(|one| !is_met(one)).collect();
+        let titles: Vec<String> = unmet.iter().map(|one| one.title().to_owned()).collect();
+        let is_met_somewhere = unmet.len() < decisions.len();
+        if is_met_somewhere && (unmet.is_empty() || condition == UNMET) {
+            checks.passed += 1;
+            tolerated.extend(titles);
+            continue;
+        }
+        let missing: Vec<String> = unmet.iter().filter_map(|one| missing_metric(one)).collect();
+        // A value or a run that is missing may yet meet the limits.
+        let is_certain = if condition == UNMET { missing.is_empty() } else { missing.len() < unmet.len() };
+        match missing.into_iter().next() {
+            Some(missing) if !is_certain => checks.doubt(missing, sweep.repeated()),
+            _ if !is_whole => {}
+            _ if is_met_somewhere => failures.extend(titles.iter().map(|one| format!("no configuration meets {one}"))),
+            _ => failures.push(format!("no configuration meets {limits}")),
+        }
+    }
+    if !failures.is_empty() {
+        checks.failures.push(format!("{condition} holds:\n  {}", failures.join("\n  ")));
+    }
+    let covered = "a configuration meets the limits in every run";
+    match first_names(&tolerated, MAX_NAMED) {
+        none if none.is_empty() && conclusions.scenarios().len() > 1 => format!("at all settings, {covered}"),
+        none if none.is_empty() => covered.to_owned(),
+        unmet => format!("{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}"),
+    }
 }
 
-/// Returns a message for each of `limits` that no configuration meets in all of its runs.
-///
-/// This check does not use a confidence interval, so it also works in a CI job that runs each configuration
-/// only once.
-pub fn unmet(records: &[RunRecord], limits: &[Limits]) -> Vec<String> {
-    let series = Series::group(records);
-    let is_met = |limits: &Limits| {
-        let mut points = series.iter().flat_map(|one| one.records.chunk_by(|a, b| one.x(a) == one.x(b)));
-        points.any(|runs| runs.iter().all(|run| limits.are_met_by(run)))
+fn is_met(decision: &Decision<'_>) -> bool {
+    decision.candidates().iter().any(|candidate| decision.is_always_met_by(candidate))
+}
+
+/// Names a limited metric that a configuration lacks which is otherwise within the limits.
+fn missing_metric(decision: &Decision<'_>) -> Option<String> {
+    let is_open = |Candidate { runs, .. }: &&Candidate<'_>| {
+        runs.iter().all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
     };
-    limits.iter().filter(|one| !is_met(one)).map(|one| format!("no configuration meets {one}")).collect()
+    decision.candidates().iter().filter(is_open).find_map(|one| match decision.obstacle(one) {
+        Obstacle::Missing(metric) => Some(format!("{} is missing for {}", metric.label(), one.assessed.configuration())),
+        _ => None,
+    })
+}
+
+/// Returns the condition that would fail because some limits are not met, if there is one.
+pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
+    let is_met_at = |index| conclusions.decisions_on(index).map(|(_, decision)| is_met(decision));
+    let mut limits = 0..conclusions.limits().len();
+    if limits.clone().any(|index| !is_met_at(index).any(|is_met| is_met)) {
+        return Some(UNMET);
+    }
+    limits.any(|index| !is_met_at(index).all(|is_met| is_met)).then_some(UNMET_ANYWHERE)
 }

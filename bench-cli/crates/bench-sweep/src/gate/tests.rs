@@ -6,6 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::analysis::compare::CompareOptions;
+use crate::analysis::{View, conclude};
 use crate::campaign::sweep::StoredSweep;
 use crate::examples::example;
 use crate::record::{RunRecord, Status};
@@ -61,7 +62,7 @@ fn compared(before: &StoredSweep, after: &StoredSweep) -> Gate {
 
 fn held_to(sweep: &StoredSweep, condition: &str) -> Gate {
     let limits = [Limits { max: Some(Duration::from_millis(350)), ..Limits::default() }];
-    conditions(&GatedSweep::new("new", sweep), &[condition.parse().unwrap()], &limits)
+    conditions(&GatedSweep::new("new", sweep), &[condition.parse().unwrap()], &conclude(&sweep.records, View::new(&limits)))
 }
 
 fn on_a_par(before: &StoredSweep, after: &StoredSweep) -> Gate {
@@ -301,4 +302,41 @@ proptest! {
             prop_assert!(!matches!((whole, &damaged), (Gate::Fail(_), Gate::Pass(_))), "{whole:?} became {damaged:?}");
         }
     }
+}
+
+/// Returns a sweep whose 200 and 300 ms are on a slower network, where they miss the limit of [`held_to`].
+fn two_networks() -> StoredSweep {
+    let mut sweep = without_plan(steady("new"));
+    for record in sweep.records.iter_mut().filter(|record| record.batch_timeout_ms() != Some(100)) {
+        record.run.settings.latency.mean = Duration::from_millis(300);
+    }
+    sweep
+}
+
+#[test]
+fn unmet_names_the_settings_that_unmet_anywhere_fails_on() {
+    assert_says(&held_to(&two_networks(), "unmet"), "pass: a configuration meets the limits in every run, but none meets max < 350 ms at ");
+    assert_says(&held_to(&two_networks(), "unmet-anywhere"), "unmet-anywhere holds:\n  no configuration meets max < 350 ms at ");
+    assert!(matches!(held_to(&steady("new"), "unmet-anywhere"), Gate::Pass(_)));
+}
+
+#[test]
+fn a_missing_limited_metric_leaves_unmet_undecided() {
+    let mut sweep = steady("new");
+    sweep.records.iter_mut().for_each(|record| record.stable_mut().max = Duration::MAX);
+    for condition in ["unmet", "unmet-anywhere"] {
+        assert!(matches!(held_to(&sweep, condition), Gate::Undecided(_)), "{condition}");
+    }
+    assert_says(&held_to(&sweep, "max > 600"), "max > 600 cannot be checked: no run has a value of max");
+}
+
+#[test]
+fn a_heading_means_what_the_table_shows_in_every_workload() {
+    let mut echo = without_plan(steady("new"));
+    for record in &mut echo.records {
+        record.run.settings.workload = bench_harness::settings::WorkloadKind::Echo;
+        record.metrics_mut().stable = None;
+    }
+    assert!(matches!(held_to(&echo, "max > 500"), Gate::Pass(_)));
+    assert_says(&held_to(&echo, "Max > 3"), "max is 4 ms in hub at 100 ms (median of 3 runs)");
 }

@@ -12,6 +12,7 @@ pub mod distribution;
 mod layout;
 mod lines;
 mod localized;
+mod missing;
 pub mod parameter_columns;
 pub mod results;
 pub(crate) mod results_edn;
@@ -34,6 +35,7 @@ use bench_test::store::abort::on_one_line;
 use jiff::Timestamp;
 use node::StrategyKind;
 
+pub(crate) use self::missing::MaybeMissing;
 use crate::spec::RunSpec;
 pub use bench_harness::checker::Validity;
 pub use distribution::Distribution;
@@ -76,7 +78,7 @@ pub struct Measured {
     pub host: String,
     /// When the run began.
     pub started_at: Option<Timestamp>,
-    /// The wall-clock duration, including startup and checking.
+    /// The wall-clock duration, including startup and checking; `Duration::MAX` if the table lacks it.
     pub duration: Duration,
     /// The number of attempts: more than 1 after a transient failure, or if the user retried failed runs.
     pub attempts: u32,
@@ -153,14 +155,21 @@ impl RunRecord {
         if has_stable_latencies { metrics.stable.as_ref() } else { metrics.operation_latencies.as_ref() }
     }
 
-    /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or has no latencies.
+    /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or lacks it.
     pub fn latency(&self, quantile: Quantile) -> Option<Duration> {
-        let latencies = self.latencies()?;
-        self.is_ok().then(|| quantile.of(latencies))
+        quantile.of(self.latencies()?).known().filter(|_| self.is_ok())
+    }
+
+    /// Returns the wall-clock duration, if it is known.
+    #[doc(hidden)]
+    pub fn duration(&self) -> Option<Duration> {
+        self.measured.duration.known()
     }
 }
 
 /// The five latency quantiles that Maelstrom reports for stable latencies. Also used for operation latencies.
+///
+/// A quantile that a table lacks is `Duration::MAX`; [`RunRecord::latency`] returns `None` for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StableLatencies {
     /// The minimum.

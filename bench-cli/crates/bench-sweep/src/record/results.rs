@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
 
-use super::{StableLatencies, Validity, results_edn};
+use super::{MaybeMissing as _, StableLatencies, Validity, results_edn};
 use bench_harness::edn::Value;
 use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
@@ -20,7 +20,7 @@ use bench_test::text;
 const MAX_BYTES: u64 = 64 << 20;
 
 /// The metrics of one run, as its checkers computed them. Value counts and stable latencies exist only for
-/// `broadcast` and `g-set`.
+/// `broadcast` and `g-set`. A count that a table lacks is `u64::MAX`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metrics {
     /// The verdict over all checkers.
@@ -60,7 +60,7 @@ impl Metrics {
     /// Explains in one sentence why the run is not valid.
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();
-        if self.lost_count > 0 {
+        if self.lost_count.known() > Some(0) {
             parts.push(format!(
                 "{} of {} lost",
                 self.lost_count,
@@ -115,7 +115,8 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         };
         let reason = reason.trim_start_matches("Assert failed: ");
         let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
-        return Ok(Metrics { validity, complaints, ..Metrics::default() });
+        let counts = if workload.is_set() { u64::MISSING } else { 0 };
+        return Ok(Metrics { validity, complaints, ..Metrics::default() }.with_value_counts(counts));
     }
     let count = |path: &[&str]| ResultField::new(results, path).count();
     let ratio = |path: &[&str]| ResultField::new(results, path).optional(ResultField::ratio);

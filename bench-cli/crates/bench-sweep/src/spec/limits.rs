@@ -54,7 +54,16 @@ impl Limits {
     #[doc(hidden)]
     #[must_use]
     pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
-        let Some(stage) = self.stage() else { return self };
+        let name = match self.differences(runs).join(", ") {
+            differences if differences.is_empty() => self.challenge(),
+            differences => interned(format!("{} at {differences}", self.challenge())),
+        };
+        Limits { name, ..self }
+    }
+
+    /// Describes each setting in which `runs` differ from the challenge, if these are the limits of one.
+    pub(crate) fn differences<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Vec<String> {
+        let Some(stage) = self.stage() else { return Vec::new() };
         let mut distinct: Vec<&Settings> = runs.into_iter().collect();
         distinct.dedup();
         let differing: BTreeSet<&str> =
@@ -69,13 +78,7 @@ impl Limits {
             }
         };
         let settings = SettingDef::ALL.iter().filter(|setting| differing.contains(setting.name));
-        let differences = settings.map(describe).collect::<Vec<_>>().join(", ");
-        let name = if differences.is_empty() {
-            self.challenge()
-        } else {
-            interned(format!("{} at {differences}", self.challenge()))
-        };
-        Limits { name, ..self }
+        settings.map(describe).collect()
     }
 
     /// Says that `runs` are not those of the challenge, in the words of `test`, if so.

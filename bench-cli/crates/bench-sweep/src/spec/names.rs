@@ -51,6 +51,12 @@ impl Names {
         engine.into_iter().chain(self.labels(&self.settings, run)).collect::<Vec<_>>().join(", ")
     }
 
+    /// Like [`Names::settings`], but one by one, and including a setting on the horizontal axis.
+    pub(crate) fn setting_labels(&self, run: &RunSpec) -> Vec<String> {
+        let engine = self.engine.then(|| run.engine.to_string());
+        engine.into_iter().chain(self.settings.iter().map(|one| one.label(run))).collect()
+    }
+
     /// Returns the name of the node in `run`, followed by the values of the node's varying parameters. The
     /// parameter on the horizontal axis is left out.
     pub fn subject(&self, run: &RunSpec) -> String {

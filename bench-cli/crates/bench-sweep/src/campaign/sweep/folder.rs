@@ -1,6 +1,6 @@
 //! The layout of a sweep's folder: its spec, its records, and a directory for each run.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
@@ -205,8 +205,13 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
     unread
 }
 
-/// Copies labels from the spec to the records, since the CSV does not store them.
+/// Names the series as `spec` does, whose label may have changed since the rows were written. Rows that repeat a run
+/// under another name come from several sweeps, so then all keep their names.
 pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
+    let mut labels = HashMap::new();
+    if records.iter().any(|RunRecord { run, .. }| *labels.entry(run.identity()).or_insert(&run.label) != &run.label) {
+        return;
+    }
     for record in records {
         record.run.label = spec.label_of(record.run.strategy);
     }

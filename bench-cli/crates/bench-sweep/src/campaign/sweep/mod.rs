@@ -169,7 +169,7 @@ pub fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
 /// in `records` that used this engine.
 pub fn measured_duration(engine: &Engine, runs: &[RunSpec], records: &[RunRecord]) -> Duration {
     let usable = || records.iter().filter(|record| record.is_ok() && record.run.engine == engine.kind());
-    let measured: Duration = usable().map(|record| record.measured.duration).sum();
+    let measured: Duration = usable().filter_map(|record| record.duration()).sum();
     let modelled: Duration = usable().map(|record| engine.expected_duration(&record.run)).sum();
     let expected = expected_duration(engine, runs);
     if measured.is_zero() || modelled.is_zero() {

@@ -71,7 +71,7 @@ impl Tuner<'_> {
         match (self.spec.budget, self.ends) {
             (Some(Budget::Runs(runs)), _) => runs.saturating_sub(self.spent() + kept.min(runs / 2)),
             (Some(Budget::Time(time)), Some(ends)) => {
-                let measured: Duration = spent().map(|record| record.measured.duration).sum();
+                let measured: Duration = spent().filter_map(|record| record.duration()).sum();
                 let each = measured.checked_div(spent().count() as u32).unwrap_or(self.outlook.each);
                 let jobs = self.options.measured_jobs.get();
                 let jobs = jobs.and_then(|jobs| jobs.now).map_or(self.outlook.jobs, NonZeroUsize::get);

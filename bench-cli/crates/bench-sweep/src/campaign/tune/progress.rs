@@ -32,7 +32,7 @@ fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<D
     let mut records: Vec<&RunRecord> = records.collect();
     records.sort_by_key(|record| std::cmp::Reverse(record.measured.started_at));
     records.truncate(RECENT);
-    records.iter().map(|record| record.measured.duration).sum::<Duration>().checked_div(records.len() as u32)
+    records.iter().filter_map(|record| record.duration()).sum::<Duration>().checked_div(records.len() as u32)
 }
 
 impl Tuner<'_> {

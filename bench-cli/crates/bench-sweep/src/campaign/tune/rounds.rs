@@ -45,7 +45,7 @@ impl Tuner<'_> {
             if is_first {
                 // Warn now, while the user can still avoid wasting the rest of the search.
                 let records: Vec<RunRecord> = self.race.records().cloned().collect();
-                for warning in Series::group(&records).iter().filter_map(Warning::flat) {
+                for warning in Warning::unread_timeouts(&Series::group(&records)) {
                     observer.on(Event::Warned(&format!("warning: {warning}")))?;
                 }
             }

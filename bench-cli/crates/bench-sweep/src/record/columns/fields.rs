@@ -9,7 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{Metrics, RunRecord, Validity};
+use crate::record::{MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -35,16 +35,28 @@ macro_rules! plain {
     };
 }
 
-/// Defines a column for a field of [`Metrics`]. If the macro is given `if predicate`, the column is empty for
-/// records that do not satisfy the predicate.
-macro_rules! metric {
-    ($field:ident, $unit:literal $(, if $has:ident)?) => {
+/// Defines a column for a ratio in [`Metrics`].
+macro_rules! ratio {
+    ($field:ident) => {
         column(
             stringify!($field),
-            $unit,
+            "ratio",
+            |record| record.metrics().and_then(|metrics| metrics.$field).cell(),
+            |record, text| optional(text, |value| metrics_mut(record).$field = value),
+        )
+    };
+}
+
+/// Defines a column for a count in [`Metrics`]. If the macro is given `if predicate`, the column is empty for
+/// records that do not satisfy the predicate.
+macro_rules! count {
+    ($field:ident $(, if $has:ident)?) => {
+        column(
+            stringify!($field),
+            "number",
             |record| {
                 let metrics = record.metrics()$(.filter(|_| $has(record)))?;
-                metrics.map_or(Cell::Empty, |metrics| metrics.$field.cell())
+                metrics.and_then(|metrics| metrics.$field.known()).cell()
             },
             |record, text| optional(text, |value| metrics_mut(record).$field = value),
         )
@@ -59,11 +71,12 @@ macro_rules! quantile {
             "ms",
             |record| {
                 let latencies = record.metrics().and_then(|metrics| metrics.$latencies);
-                latencies.map(|latencies| milliseconds(latencies.$quantile) as $number).cell()
+                let latency = latencies.and_then(|latencies| latencies.$quantile.known());
+                latency.map(|latency| milliseconds(latency) as $number).cell()
             },
             |record, text| {
                 optional(text, |ms: $number| {
-                    let latencies = metrics_mut(record).$latencies.get_or_insert_default();
+                    let latencies = metrics_mut(record).$latencies.get_or_insert(StableLatencies::MISSING);
                     latencies.$quantile = Duration::from_micros((ms as f64 * 1e3).round() as u64);
                 })
             },
@@ -114,21 +127,21 @@ pub(super) fn outcome() -> Vec<Column> {
                 Ok(())
             },
         ),
-        metric!(operations, "number"),
-        metric!(msgs_per_op, "ratio"),
-        metric!(msgs_per_op_all, "ratio"),
+        count!(operations),
+        ratio!(msgs_per_op),
+        ratio!(msgs_per_op_all),
         quantile!("stable_p0_ms", stable.p0, u64),
         quantile!("stable_p50_ms", stable.p50, u64),
         quantile!("stable_p95_ms", stable.p95, u64),
         quantile!("stable_p99_ms", stable.p99, u64),
         quantile!("stable_max_ms", stable.max, u64),
-        metric!(lost_count, "number", if counts_values),
-        metric!(ok_fraction, "ratio"),
-        metric!(attempt_count, "number", if counts_values),
-        metric!(stable_count, "number", if counts_values),
-        metric!(never_read_count, "number", if counts_values),
-        metric!(fail_count, "number"),
-        metric!(info_count, "number"),
+        count!(lost_count, if counts_values),
+        ratio!(ok_fraction),
+        count!(attempt_count, if counts_values),
+        count!(stable_count, if counts_values),
+        count!(never_read_count, if counts_values),
+        count!(fail_count),
+        count!(info_count),
         column(
             "timer_p99_us",
             "µs",
@@ -167,8 +180,11 @@ pub(super) fn provenance() -> Vec<Column> {
         column(
             "duration_s",
             "s",
-            |record| Cell::Number(seconds(record.measured.duration)),
+            |record| record.duration().map(seconds).cell(),
             |record, text| {
+                if text.is_empty() {
+                    return Ok(());
+                }
                 let duration = Duration::try_from_secs_f64(parse(text)?);
                 record.measured.duration = duration.map_err(|error| error.to_string())?;
                 Ok(())
@@ -200,9 +216,17 @@ pub(super) fn provenance() -> Vec<Column> {
 /// format.
 pub(super) fn series_and_host() -> Vec<Column> {
     vec![
-        // This column is ignored on reading, because the series is derived from other columns and
-        // `sweep.toml`.
-        column("series", "text", |record| Cell::Text(record.series()), |_, _| Ok(())),
+        column(
+            "series",
+            "text",
+            |record| Cell::Text(record.series()),
+            |record, text| {
+                // Without a label, the series is named after the strategy or the program.
+                let is_label = !text.is_empty() && !text.eq_ignore_ascii_case(&record.series());
+                record.run.label = is_label.then(|| text.to_owned());
+                Ok(())
+            },
+        ),
         plain!("host", "text", measured.host),
     ]
 }
@@ -233,11 +257,9 @@ pub(super) fn warning() -> Column {
     )
 }
 
-/// Returns whether a run has counts of values. Earlier releases recorded none for `g-set`.
+/// Returns whether a run's workload counts values.
 fn counts_values(record: &RunRecord) -> bool {
-    let workload = record.settings().workload;
-    workload.has_stable_latencies()
-        || workload.is_set() && record.metrics().is_some_and(|metrics| metrics.attempt_count > 0)
+    record.settings().workload.is_set()
 }
 
 /// Parses `text` and passes the value to `set`, unless `text` is empty.
@@ -246,5 +268,5 @@ fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
 }
 
 fn metrics_mut(record: &mut RunRecord) -> &mut Metrics {
-    record.measured.figures.get_or_insert_default()
+    record.measured.figures.get_or_insert_with(Metrics::missing)
 }

@@ -6,6 +6,7 @@
 mod fields;
 
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
@@ -15,7 +16,7 @@ use bench_test::options::value::Value;
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
 use super::parameter_columns::ParameterColumns;
-use super::{Measured, RunRecord};
+use super::{MaybeMissing as _, Measured, RunRecord};
 use crate::spec::{Node, RunSpec};
 
 /// The unit of timestamp columns.
@@ -188,7 +189,7 @@ pub fn line(record: &RunRecord, parameters: &ParameterColumns) -> Vec<u8> {
 /// defaults.
 pub(super) fn blank() -> RunRecord {
     // A file without an `attempts` column was written before runs were retried, so each run had one attempt.
-    let measured = Measured { attempts: 1, ..Measured::default() };
+    let measured = Measured { attempts: 1, duration: Duration::MISSING, ..Measured::default() };
     RunRecord { run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled), measured }
 }
 

@@ -1,0 +1,109 @@
+//! The plots of one sweep: which ones apply, and what each shows.
+
+use anyhow::Context as _;
+use bench_sweep::analysis::breakdown::Breakdown;
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::spec::Parameter;
+use bench_sweep::spec::names::plain_name;
+use bench_test::options::usage::UsageError;
+
+use super::page::Page;
+use super::rename::{self, Rename};
+use super::{
+    BREAKDOWN, Content, DISTRIBUTION, EFFECTS, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended, heat_map, latency,
+};
+use crate::Picture;
+
+/// The maximum number of series that get their own plots. If a sweep has more, no such plots are drawn.
+const MAX_SEPARATE_PLOTS: usize = 24;
+
+/// A sweep's conclusions, prepared for a page.
+#[derive(Clone, Debug)]
+pub struct Figures<'a> {
+    conclusions: &'a Conclusions<'a>,
+    /// The series of the conclusions, under the user's names.
+    series: Vec<Series<'a>>,
+    on_words: Option<Vec<Series<'a>>>,
+    recommended: Vec<Recommended>,
+    page: Page,
+}
+
+impl<'a> Figures<'a> {
+    /// # Errors
+    /// If a rename has no effect, or two series would get the same name.
+    pub fn new(conclusions: &'a Conclusions<'a>, page: Page, renames: &[Rename]) -> Result<Figures<'a>, UsageError> {
+        let (mut series, mut on_words) = (conclusions.series().to_vec(), conclusions.on_words().map(<[_]>::to_vec));
+        rename::apply(renames, &mut series)?;
+        if let Some(series) = on_words.as_mut() {
+            // A rename of one of the words has no effect here, and is valid all the same.
+            renames.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
+        }
+        let recommended = Recommended::from_conclusions(conclusions, &series);
+        Ok(Figures { conclusions, series, on_words, recommended, page })
+    }
+
+    /// Draws the plot with this name as SVG.
+    pub fn draw(&self, name: &str) -> anyhow::Result<String> {
+        let (_, _, draw) = PLOTS.iter().find(|plot| plot.0 == name).with_context(|| format!("there is no plot {name}"))?;
+        let content = match &self.on_words {
+            // Alternatives are side by side anyway, with their stars.
+            Some(series) if [LATENCY_FIT, MESSAGES].contains(&name) && !Series::are_alternatives(&self.series) => {
+                Content { series, recommended: &[], ..self.content() }
+            }
+            _ => self.content(),
+        };
+        match name {
+            LATENCY_FIT => latency::render(content, self.conclusions.curves()),
+            HEAT_MAP => heat_map::render(content, self.conclusions.curves()),
+            _ => draw(content),
+        }
+    }
+
+    /// Draws each plot that applies. One that fails is left out, and passed to `on_error`.
+    pub fn draw_all(&self, mut on_error: impl FnMut(&str, anyhow::Error)) -> Vec<Picture> {
+        let draw = |&(name, caption, _): &super::PlotKind| {
+            let svg = self.draw(name).map_err(|error| on_error(name, error)).ok()?;
+            Some(Picture { name: name.to_owned(), caption: caption.to_owned(), svg })
+        };
+        PLOTS.iter().filter(|(name, ..)| self.applies(name)).filter_map(draw).collect()
+    }
+
+    /// Draws the latency of each of several series by itself, because a slow series squashes the others on a shared
+    /// axis.
+    pub fn draw_separately(&self) -> anyhow::Result<Vec<Picture>> {
+        let mut pictures: Vec<Picture> = Vec::new();
+        if !(2..=MAX_SEPARATE_PLOTS).contains(&self.series.len()) {
+            return Ok(pictures);
+        }
+        for (series, curve) in self.series.chunks(1).zip(self.conclusions.curves().chunks(1)) {
+            if curve[0].rows().iter().filter(|row| row.point.latencies.iter().any(Option::is_some)).count() < 2 {
+                continue;
+            }
+            // Shorten each part separately: truncating the whole name could make two names equal.
+            let parts: Vec<String> = series[0].name.split(", ").map(|part| plain_name(&part.replace(' ', ""))).collect();
+            let mut name = format!("{LATENCY_FIT}-{}", parts.join("-"));
+            if pictures.iter().any(|other| other.name == name) {
+                name += &format!("-{}", pictures.len());
+            }
+            let caption = format!("Latency against {}: {} alone", series[0].axis.words(), series[0].name);
+            pictures.push(Picture { name, caption, svg: latency::render(Content { series, ..self.content() }, curve)? });
+        }
+        Ok(pictures)
+    }
+
+    fn content(&self) -> Content<'_> {
+        let limits = self.conclusions.limits();
+        Content { series: &self.series, limits, recommended: &self.recommended, page: self.page }
+    }
+
+    fn applies(&self, name: &str) -> bool {
+        let runs = || self.series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+        match name {
+            EFFECTS => Parameter::varying(runs()).len() > 1,
+            DISTRIBUTION => runs().any(|run| run.settings.workload.has_stable_latencies()),
+            BREAKDOWN => self.series.iter().any(|one| !Breakdown::all(one).is_empty()),
+            HEAT_MAP => heat_map::has_heat_map(&self.series),
+            _ => true,
+        }
+    }
+}

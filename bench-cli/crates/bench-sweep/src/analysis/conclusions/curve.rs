@@ -1,0 +1,84 @@
+//! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
+
+use std::collections::HashMap;
+
+use crate::analysis::advice::Verdict;
+use crate::analysis::series::Point;
+use crate::analysis::{Fit, FitError, FitRange, Series, breakdown};
+use crate::record::{Quantile, RunRecord};
+use crate::spec::RunSpec;
+
+/// The line of each quantile of a series, or why it has none.
+pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
+
+#[derive(Clone, Debug)]
+pub struct Curve<'a> {
+    series: Series<'a>,
+    rows: Vec<Row<'a>>,
+    fits: Fits,
+}
+
+/// One configuration of a curve.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Row<'a> {
+    pub point: Point,
+    pub runs: Vec<&'a RunRecord>,
+    /// The verdict of its scenario on each of the limits.
+    pub verdicts: Vec<Verdict>,
+}
+
+impl Row<'_> {
+    pub(super) fn set_verdicts(&mut self, limits: usize, all: &HashMap<&RunSpec, Vec<Verdict>>) {
+        let own = all.get(&self.runs[0].run);
+        self.verdicts = own.cloned().unwrap_or_else(|| vec![Verdict::Unclear; limits]);
+    }
+}
+
+impl<'a> Curve<'a> {
+    /// Fits each quantile of `series` to its runs within `range`.
+    pub(super) fn new(series: Series<'a>, range: FitRange) -> Curve<'a> {
+        let row = |point: Point| Row { runs: series.at(point.x).collect(), point, verdicts: Vec::new() };
+        Curve {
+            rows: series.by_x().into_iter().map(row).collect(),
+            fits: Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile))),
+            series,
+        }
+    }
+
+    pub fn series(&self) -> &Series<'a> {
+        &self.series
+    }
+
+    /// Returns the configurations, by ascending x.
+    pub fn rows(&self) -> &[Row<'a>] {
+        &self.rows
+    }
+
+    pub(super) fn rows_mut(&mut self) -> &mut [Row<'a>] {
+        &mut self.rows
+    }
+
+    pub fn fits(&self) -> &Fits {
+        &self.fits
+    }
+
+    pub fn fit(&self, quantile: Quantile) -> Result<&Fit, &FitError> {
+        self.fits[quantile as usize].1.as_ref()
+    }
+
+    /// Iterates over the lines that could be fitted.
+    pub fn lines(&self) -> impl Iterator<Item = (Quantile, &Fit)> {
+        self.fits.iter().filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
+    }
+
+    /// Says in one clause what causes the latency, if the runs show that.
+    pub fn cause(&self) -> Option<String> {
+        breakdown::cause(&self.series, self.fit(Quantile::P50).ok())
+    }
+
+    /// Explains the latency in full, or says why the values could not be followed.
+    pub fn explanation(&self) -> Option<String> {
+        breakdown::explain(&self.series, self.fit(Quantile::P50).ok())
+    }
+}

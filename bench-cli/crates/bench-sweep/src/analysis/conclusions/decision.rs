@@ -1,0 +1,164 @@
+//! Which configuration of one scenario is best within one set of limits.
+
+use super::curve::Curve;
+use crate::analysis::advice::{Assessed, Verdict, is_evidence};
+use crate::analysis::crossing::Crossing;
+use crate::analysis::warning::ignores_timeout;
+use crate::analysis::{Advice, Metric, MetricDef, Series};
+use crate::record::RunRecord;
+use crate::spec::Limits;
+
+/// A configuration with its verdict.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Candidate<'a> {
+    pub assessed: Assessed,
+    pub runs: Vec<&'a RunRecord>,
+}
+
+/// The answer to "which configuration should I use?".
+#[derive(Clone, Copy, Debug)]
+pub enum Choice<'d, 'a> {
+    /// It passes with the fewest messages.
+    Best(&'d Candidate<'a>),
+    /// Configurations pass, but the batch timeout has no effect, so they differ only by chance.
+    Indifferent,
+    /// None passes. This one is the most promising of those that are undecided.
+    Undecided(&'d Candidate<'a>),
+    /// All fail.
+    None,
+}
+
+/// Why a configuration is undecided.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// A limited metric was not measured.
+    Missing(Metric),
+    /// It has fewer than two runs that count.
+    TooFewRuns,
+    /// Its prediction interval includes a limit.
+    TooClose,
+}
+
+#[derive(Clone, Debug)]
+pub struct Decision<'a> {
+    title: String,
+    others: String,
+    advice: Advice,
+    /// In the order of the advice's `assessed`. The next two fields are indices.
+    candidates: Vec<Candidate<'a>>,
+    best: Option<usize>,
+    contender: Option<usize>,
+    is_indifferent: bool,
+    crossing: Option<(String, Crossing)>,
+}
+
+impl<'a> Decision<'a> {
+    /// Decides among `series`, whose settings have `labels`. Takes their fitted lines from `curves`.
+    pub(super) fn new(limits: Limits, series: &[Series<'a>], labels: &[String], curves: &[Curve<'a>]) -> Decision<'a> {
+        let settings = || series.iter().flat_map(|one| &one.records).map(|record| record.settings());
+        let (differences, limits) = (limits.differences(settings()), limits.at(settings()));
+        let others: Vec<&str> = labels.iter().filter(|label| !differences.contains(label)).map(String::as_str).collect();
+        let others = others.join(", ");
+        let title = match (others.is_empty(), differences.is_empty()) {
+            (true, _) => limits.short(),
+            (false, true) => format!("{} at {others}", limits.short()),
+            (false, false) => format!("{}, {others}", limits.short()),
+        };
+        let advice = Advice::on(series, limits);
+        let candidate = |assessed: &Assessed| Candidate { runs: assessed.runs(series), assessed: assessed.clone() };
+        let index = |one: &Assessed| advice.assessed.iter().position(|other| std::ptr::eq(one, other));
+        let best = advice.best(Metric::MsgsPerOp);
+        let fitted = series.iter().filter_map(|one| {
+            let is_own = |curve: &&Curve<'_>| {
+                curve.series().axis == one.axis && std::ptr::eq(curve.series().records[0], one.records[0])
+            };
+            Some((one, curves.iter().find(is_own)?.fits()))
+        });
+        Decision {
+            title,
+            others,
+            candidates: advice.assessed.iter().map(candidate).collect(),
+            best: best.and_then(index),
+            contender: advice.contender(series, Metric::MsgsPerOp).and_then(index),
+            is_indifferent: best.is_some_and(|best| ignores_timeout(series, &best.series)),
+            crossing: Crossing::of(fitted, &advice).map(|(name, crossing)| (name.to_owned(), crossing)),
+            advice,
+        }
+    }
+
+    /// Names the limits and the scenario, as in `3d at 5 nodes`.
+    pub fn title(&self) -> &str {
+        &self.title
+    }
+
+    /// Returns the limits. A challenge's name says how the scenario differs from its settings.
+    pub fn limits(&self) -> &Limits {
+        &self.advice.limits
+    }
+
+    /// Lists the scenario's settings that the name of the limits leaves out.
+    pub fn other_settings(&self) -> &str {
+        &self.others
+    }
+
+    pub fn advice(&self) -> &Advice {
+        &self.advice
+    }
+
+    /// Returns every configuration of the scenario, by series and then by x.
+    pub fn candidates(&self) -> &[Candidate<'a>] {
+        &self.candidates
+    }
+
+    pub fn choice(&self) -> Choice<'_, 'a> {
+        if let Some(best) = self.best {
+            return if self.is_indifferent { Choice::Indifferent } else { Choice::Best(&self.candidates[best]) };
+        }
+        let rank = |one: &Candidate<'_>| {
+            let messages = MetricDef::MSGS_PER_OP.spread(one.runs.iter().copied());
+            (!self.is_always_met_by(one), messages.map_or(f64::INFINITY, |messages| messages.median))
+        };
+        let open = self.candidates.iter().filter(|one| one.assessed.verdict == Verdict::Unclear);
+        let first = open.min_by(|a, b| rank(a).partial_cmp(&rank(b)).unwrap_or(std::cmp::Ordering::Equal));
+        first.map_or(Choice::None, Choice::Undecided)
+    }
+
+    /// Returns whether some configuration passes.
+    pub fn is_met(&self) -> bool {
+        self.best.is_some()
+    }
+
+    /// Returns an undecided configuration that needs fewer messages than the best.
+    pub fn contender(&self) -> Option<&Candidate<'a>> {
+        self.contender.filter(|_| !self.is_indifferent).map(|index| &self.candidates[index])
+    }
+
+    /// Returns whether the best configuration has the highest of several x of its series.
+    pub fn is_at_edge(&self) -> bool {
+        let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else { return false };
+        let own = || self.advice.assessed.iter().filter(|one| one.series == best.series);
+        own().count() > 1 && own().all(|one| one.x <= best.x)
+    }
+
+    /// Returns the batch timeout up to which a series should pass, and its name. That is the series of the best
+    /// configuration, if there is one.
+    pub fn crossing(&self) -> Option<(&str, Crossing)> {
+        self.crossing.as_ref().map(|(name, crossing)| (name.as_str(), *crossing))
+    }
+
+    /// Returns whether every run of `candidate` is within the limits. Unlike a verdict, this needs no repetitions.
+    pub fn is_always_met_by(&self, candidate: &Candidate<'_>) -> bool {
+        candidate.runs.iter().all(|run| self.limits().are_met_by(run))
+    }
+
+    /// Says why `candidate` is undecided.
+    pub fn obstacle(&self, Candidate { runs, .. }: &Candidate<'_>) -> Obstacle {
+        let is_missing = |metric: &Metric| runs.iter().any(|run| run.is_ok() && metric.of(run).is_none());
+        match self.limits().bounds().into_iter().map(|(metric, _)| metric).find(is_missing) {
+            Some(metric) => Obstacle::Missing(metric),
+            None if runs.len() < 2 || !runs.iter().all(|run| run.is_result() && is_evidence(run)) => Obstacle::TooFewRuns,
+            None => Obstacle::TooClose,
+        }
+    }
+}

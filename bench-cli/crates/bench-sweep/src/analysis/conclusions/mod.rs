@@ -1,0 +1,155 @@
+//! Draws all conclusions from the rows of a sweep, once. Reports, plots and gates only format or check them.
+//!
+//! ```text
+//! rows + View ─► conclude ─► Conclusions ─┬─ a Scenario for each combination of settings ─► a Decision for each limit
+//!                                         ├─ a Curve for each series: its rows, fitted lines and explanation
+//!                                         └─ warnings
+//! ```
+//!
+//! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
+
+mod curve;
+mod decision;
+mod scenario;
+#[cfg(test)]
+mod tests;
+
+use std::cell::OnceCell;
+
+pub use self::curve::{Curve, Fits, Row};
+pub use self::decision::{Candidate, Choice, Decision, Obstacle};
+pub use self::scenario::Scenario;
+use super::effects::Effects;
+use super::pareto::{self, Standing};
+use super::{Conditions, FitRange, Series, Warning};
+use crate::record::RunRecord;
+use crate::spec::{Limits, Parameter};
+
+/// What the user asks of the rows.
+#[derive(Clone, Copy, Debug)]
+pub struct View<'a> {
+    /// The horizontal axis of tables, fits and plots. `None` selects the default.
+    pub axis: Option<&'a Parameter>,
+    pub fit_range: FitRange,
+    pub limits: &'a [Limits],
+}
+
+impl<'a> View<'a> {
+    /// Creates a view with the default axis, and lines through all runs.
+    pub const fn new(limits: &'a [Limits]) -> View<'a> {
+        View { axis: None, fit_range: FitRange::ALL, limits }
+    }
+}
+
+/// Everything that is said about a sweep.
+#[derive(Clone, Debug)]
+pub struct Conclusions<'a> {
+    records: &'a [RunRecord],
+    limits: Vec<Limits>,
+    series: Vec<Series<'a>>,
+    by_default_axis: Vec<Series<'a>>,
+    on_words: Option<Vec<Series<'a>>>,
+    curves: Vec<Curve<'a>>,
+    scenarios: Vec<Scenario<'a>>,
+    warnings: Vec<Warning>,
+    // These two take long for a large grid, and a gate needs neither.
+    standings: OnceCell<Vec<Standing<'a>>>,
+    effects: OnceCell<Vec<Effects>>,
+}
+
+/// Draws the conclusions from `records`, wherever these come from.
+pub fn conclude<'a>(records: &'a [RunRecord], View { axis, fit_range, limits }: View<'_>) -> Conclusions<'a> {
+    Conclusions {
+        records,
+        by_default_axis: Series::group(records),
+        on_words: axis.and_then(|axis| Series::group_on_words(axis, records)),
+        ..Conclusions::from_series(Series::group_on(axis, records), fit_range, limits)
+    }
+}
+
+/// Returns the limits that apply unless the user names any: those of the challenges, if all runs have their settings.
+pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
+    let is_challenge = records.iter().all(|record| Conditions::of(record.settings()) == Conditions::Challenge);
+    if is_challenge { &Limits::CHALLENGES } else { &[] }
+}
+
+impl<'a> Conclusions<'a> {
+    /// Concludes from runs that are already grouped, as released functions get them. [`Conclusions::records`] is empty.
+    pub fn from_series(series: Vec<Series<'a>>, range: FitRange, limits: &[Limits]) -> Conclusions<'a> {
+        let mut curves: Vec<Curve<'a>> = series.iter().map(|one| Curve::new(one.clone(), range)).collect();
+        let scenarios = Scenario::all(&curves, limits);
+        let verdicts = scenario::verdicts(&scenarios);
+        for row in curves.iter_mut().flat_map(Curve::rows_mut) {
+            row.set_verdicts(limits.len(), &verdicts);
+        }
+        let settings = || series.iter().flat_map(|one| &one.records).map(|record| record.settings());
+        Conclusions {
+            records: &[],
+            limits: limits.iter().map(|limits| limits.at(settings())).collect(),
+            warnings: Warning::all(&series, &curves),
+            by_default_axis: series.clone(),
+            series,
+            on_words: None,
+            curves,
+            scenarios,
+            standings: OnceCell::new(),
+            effects: OnceCell::new(),
+        }
+    }
+
+    /// Returns the rows, in the order in which their runs ended.
+    pub fn records(&self) -> &'a [RunRecord] {
+        self.records
+    }
+
+    /// Returns the limits. A challenge's name says how the runs differ from its settings.
+    pub fn limits(&self) -> &[Limits] {
+        &self.limits
+    }
+
+    /// Returns the series of [`Conclusions::curves`].
+    pub fn series(&self) -> &[Series<'a>] {
+        &self.series
+    }
+
+    /// Returns the series as they are without `--x`, for files whose rows must not depend on the view.
+    pub fn by_default_axis(&self) -> &[Series<'a>] {
+        &self.by_default_axis
+    }
+
+    /// Returns the series for plots with words side by side, if the view's axis has words.
+    pub fn on_words(&self) -> Option<&[Series<'a>]> {
+        self.on_words.as_deref()
+    }
+
+    pub fn curves(&self) -> &[Curve<'a>] {
+        &self.curves
+    }
+
+    pub fn scenarios(&self) -> &[Scenario<'a>] {
+        &self.scenarios
+    }
+
+    /// Iterates over all decisions, by limits and then by scenario.
+    pub fn decisions(&self) -> impl Iterator<Item = (&Scenario<'a>, &Decision<'a>)> {
+        (0..self.limits.len()).flat_map(|index| self.decisions_on(index))
+    }
+
+    /// Iterates over each scenario's decision on the limits with this index.
+    pub fn decisions_on(&self, index: usize) -> impl Iterator<Item = (&Scenario<'a>, &Decision<'a>)> {
+        self.scenarios.iter().map(move |scenario| (scenario, &scenario.decisions()[index]))
+    }
+
+    pub fn warnings(&self) -> &[Warning] {
+        &self.warnings
+    }
+
+    /// Returns where each configuration stands against the Pareto fronts of its scenario.
+    pub fn standings(&self) -> &[Standing<'a>] {
+        self.standings.get_or_init(|| pareto::standings(&self.series))
+    }
+
+    pub fn effects(&self) -> &[Effects] {
+        self.effects.get_or_init(|| Effects::all(&self.series))
+    }
+}
