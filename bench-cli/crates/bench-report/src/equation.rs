@@ -6,12 +6,22 @@ use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
-pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, Fit { line, .. }: &Fit) -> String {
+pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> String {
     let axis = axis(series);
-    let (slope, intercept) =
-        (interval(line.slope, line.slope_margin()), interval(line.intercept, line.intercept_margin()));
+    let (slope, intercept) = (slope(fit), interval(fit.line.intercept, fit.line.intercept_margin()));
     let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
     format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.label())
+}
+
+/// Formats the slope and its margin. An uncertain slope keeps two digits, since -130 rounded to `0 ± 4000` would read as
+/// no dependence.
+pub(crate) fn slope(fit: &Fit) -> String {
+    let (slope, margin) = (fit.line.slope, fit.line.slope_margin());
+    if fit.is_uncertain() {
+        rounded(slope, margin, (slope.abs() / 10.0).clamp(margin / 1000.0, margin / 3.0))
+    } else {
+        interval(slope, margin)
+    }
 }
 
 /// Formats a latency that is the same in all runs, as `max: 99 ms in every run`.
@@ -37,10 +47,14 @@ fn axis(series: &Series<'_>) -> String {
 pub(crate) fn interval(value: f64, margin: f64) -> String {
     // An exact line has a margin of 0, or of floating-point error.
     let is_exact = margin <= 1e-9 * value.abs().max(1e-3);
-    let size = if is_exact { value.abs().max(1e-3) / 100.0 } else { margin / 3.0 };
-    let exponent = size.log10().floor() as i32;
+    if is_exact { rounded(value, 0.0, value.abs().max(1e-3) / 100.0) } else { rounded(value, margin, margin / 3.0) }
+}
+
+/// Formats an estimate in steps of the largest power of ten up to `max_step`.
+fn rounded(value: f64, margin: f64, max_step: f64) -> String {
+    let exponent = max_step.log10().floor() as i32;
     let (step, decimals) = (10_f64.powi(exponent), (-exponent).max(0) as usize);
-    let margin = if is_exact { 0.0 } else { (margin / step - 1e-9).ceil() * step };
+    let margin = (margin / step - 1e-9).ceil() * step + 0.0;
     // Adding zero turns -0 into 0.
     format!("{:.decimals$} ± {margin:.decimals$}", (value / step).round() * step + 0.0)
 }
@@ -59,7 +73,16 @@ pub(crate) fn range(fit: &Fit) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::examples::with_max;
+
     use super::*;
+
+    #[test]
+    fn an_uncertain_slope_is_not_rounded_to_zero() {
+        let records = [(1, 3753), (2, 1213), (4, 722), (16, 416)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let slope = slope(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
+        assert!(slope.starts_with("-130 ± "), "{slope}");
+    }
 
     #[test]
     fn an_interval_has_only_the_digits_that_it_supports() {

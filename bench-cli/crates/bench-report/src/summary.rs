@@ -294,7 +294,7 @@ fn fit_cells(fit: &Fit) -> [String; 10] {
     let Fit { line, robust, model, .. } = fit;
     let model = model.as_ref();
     [
-        equation::interval(line.slope, line.slope_margin()),
+        equation::slope(fit),
         model.map_or_else(String::new, |model| range(&model.slope, 2)),
         equation::interval(line.intercept, line.intercept_margin()),
         model.map_or_else(String::new, |model| range(&model.intercept_ms, 0)),

@@ -9,7 +9,7 @@ use super::fit::{Fit, within};
 use super::{Line, Series};
 use crate::record::Quantile;
 use crate::stats::groups::{Group, Groups};
-use crate::stats::misses::{self, Misses};
+use crate::stats::misses::Misses;
 
 /// What limits a line. `Display` gives one short clause, such as
 /// `holds from 300 ms; at 50 ms it gives 313 ms, the runs 446`.
@@ -39,7 +39,7 @@ impl Caveat {
         let label =
             |x: f64| series.at(x).next().map_or_else(|| x.to_string(), |run| series.axis.label(&run.run));
         // A significant bend widens the margin, and more runs would not mend it.
-        if fit.is_linear() != Some(false) && is_uncertain(fit) {
+        if fit.is_linear() != Some(false) && fit.is_uncertain() {
             let groups = Groups::of(&within(&series.points(quantile), fit.range()));
             return Some(match noisiest(&groups, &fit.line) {
                 Some(group) => Caveat::Noisy { at: label(group.x) },
@@ -75,15 +75,6 @@ impl fmt::Display for Caveat {
             }
         }
     }
-}
-
-/// Returns whether the margin is over half of the slope, and large enough to matter. A slope of 0.001 ± 0.002 is known
-/// well.
-fn is_uncertain(fit: &Fit) -> bool {
-    let (line, (start, end)) = (&fit.line, fit.range().clone().into_inner());
-    let middle = line.at(f64::midpoint(start, end));
-    line.slope_margin() > line.slope.abs() / 2.0
-        && line.slope_margin() * (end - start) > misses::tolerance(middle)
 }
 
 /// Returns the configuration whose scatter causes over half of the slope's variance, if there is one.

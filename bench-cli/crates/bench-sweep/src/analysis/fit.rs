@@ -169,6 +169,15 @@ impl Fit {
         self.is_linear
     }
 
+    /// Returns whether the slope's margin is over half of the slope, and large enough to matter. A slope of
+    /// 0.001 ± 0.002 is known well.
+    #[doc(hidden)]
+    pub fn is_uncertain(&self) -> bool {
+        let (start, end) = self.range.clone().into_inner();
+        let (margin, middle) = (self.line.slope_margin(), self.line.at(f64::midpoint(start, end)));
+        margin > self.line.slope.abs() / 2.0 && margin * (end - start) > misses::tolerance(middle)
+    }
+
     /// Returns whether the robust line is outside the least-squares intervals, by more than [`NEGLIGIBLE`].
     pub fn robust_disagrees(&self) -> bool {
         self.robust.disagrees_with(&self.line) && self.robust_distance() > NEGLIGIBLE
