@@ -213,10 +213,10 @@ fn a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
     let Some(place) = place() else { return };
     let sweep =
         format!("sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --repetitions 2 --jobs 1 --out out");
-    for (fault, runs) in [("loses", 4), ("crash", 3)] {
+    for fault in ["loses", "crash"] {
         let (status, text) = run(&place, &format!("{sweep} --force"), fault);
-        assert!(status == 1 && text.contains(&format!("the first {runs} runs all failed alike")), "{text}");
-        assert_eq!(place.records().len(), runs);
+        assert!(status == 1 && text.contains("the first 4 runs all failed alike"), "{text}");
+        assert_eq!(place.records().len(), 4);
     }
     assert_eq!((run(&place, &sweep, "crash").0, place.records().len()), (1, 8));
 }

@@ -20,6 +20,9 @@ pub struct LimitArgs {
     limit: Vec<Limits>,
     #[command(flatten)]
     own: OwnLimitArgs,
+    /// Whether no limits apply, not even stored or default ones.
+    #[arg(skip)]
+    are_off: bool,
 }
 
 /// Lists the challenges and their limits, for the help of `--limit`.
@@ -29,6 +32,11 @@ pub(crate) fn challenges() -> String {
 }
 
 impl LimitArgs {
+    /// Switches all limits off, for a report that must not recommend a configuration.
+    pub(crate) fn none() -> LimitArgs {
+        LimitArgs { are_off: true, ..LimitArgs::default() }
+    }
+
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
         let RunLimits { msgs_per_op, median, max } = self.own.limits();
@@ -43,7 +51,7 @@ impl LimitArgs {
     pub fn for_runs(&self, records: &[RunRecord], spec: Option<&SweepSpec>) -> Vec<Limits> {
         let given = self.given();
         let limits = match spec {
-            _ if !given.is_empty() => given,
+            _ if self.are_off || !given.is_empty() => given,
             Some(spec) if !spec.limits.is_empty() => spec.limits.clone(),
             _ => default_limits(records).to_vec(),
         };

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Runs};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::errln;
 use bench_test::options::usage::UsageError;
 
-use super::{Runs, measure};
+use super::measure;
 use crate::cli::flags::engine::EngineArgs;
 use crate::cli::flags::runs::RunArgs;
 use crate::cli::output::invocation::Commands;
@@ -34,7 +34,8 @@ pub(crate) fn measure_derived(
     let options = runs.options(directory, existing, engine, signals::STOPPING)?;
     runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
-    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands, Runs::Derived(chosen))?;
+    let chosen = chosen.map_or(Runs::All, Runs::Chosen);
+    let ended = measure(spec, chosen, &options, &mut Screen::new(runs.detail()), &commands)?.sweep;
     if ended.stopped {
         match out {
             Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),

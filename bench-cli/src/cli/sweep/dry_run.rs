@@ -11,15 +11,26 @@ use bench_test::config::ensure_valid_settings;
 use bench_test::options::engine::ClockKind;
 use bench_test::{errln, outln};
 
+use super::local::LocalSweep;
+use super::{SweepArgs, with_restart};
+use crate::cli::output::artifacts;
 use crate::cli::output::progress::{describe_parallelism, rounded};
+
+/// Prints what the sweep would execute, and fails where the sweep would refuse to start.
+pub(super) fn run(args: &SweepArgs, sweep: &LocalSweep) -> anyhow::Result<ExitCode> {
+    let LocalSweep { spec, options, commands, .. } = sweep;
+    if let Some(command) = &args.build.command {
+        outln!("{command}");
+    }
+    sweep::validate(spec, options)?;
+    artifacts::ensure_no_foreign_files(&options.directory)?;
+    let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
+    print_plan(spec, left, options)
+}
 
 /// Prints the command for each run in `left`, the runs that remain to be done. If `left` is `None`, prints
 /// the commands of all runs.
-pub(super) fn print_plan(
-    spec: &SweepSpec,
-    left: Option<Vec<RunSpec>>,
-    options: &Options,
-) -> anyhow::Result<ExitCode> {
+fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -> anyhow::Result<ExitCode> {
     /// The maximum number of runs to list, which keeps the output of a huge sweep readable.
     const MAX_LISTED_RUNS: usize = 1000;
     if left.as_ref().is_some_and(Vec::is_empty) {

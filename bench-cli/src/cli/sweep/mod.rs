@@ -2,6 +2,7 @@
 
 pub(super) mod derived;
 mod dry_run;
+mod local;
 mod shard;
 mod slurm;
 
@@ -12,42 +13,32 @@ use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep;
-use bench_sweep::campaign::sweep::alike::{FailedAlike, StopIfAlike};
 use bench_sweep::campaign::sweep::{
-    CSV_FILE, CannotResume, Existing, IgnoredParameter, Options, StoredSweep, SweepResult, Watch, folder,
+    CSV_FILE, CannotResume, End, Ended, Existing, Options, Runs, StoredSweep, SweepResult,
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{RunSpec, SweepSpec};
-use bench_sweep::supervise::stop::Stop;
+use bench_sweep::spec::SweepSpec;
+use bench_test::errln;
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
 use bench_test::options::engine::ClockKind;
-use bench_test::options::shell;
-use bench_test::options::usage::random_seed;
-use bench_test::{errln, outln};
 use clap::Args;
 
+use self::local::LocalSweep;
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
 use super::flags::description::DescriptionArgs;
 use super::flags::display::{FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
-use super::flags::{description, no_effect};
 use super::gate::{self, FailIfArgs};
-use super::output::files::{Outputs, write_all};
 use super::output::invocation::Commands;
-use super::output::live::LiveReport;
 use super::output::progress::Screen;
 use super::output::{artifacts, invocation};
 use super::signals::INTERRUPTED;
-use super::{output, signals};
-
-/// The default seed of a sharded sweep.
-const SHARD_SEED: u64 = 1;
 
 /// Run a node with many parameter values, and compare the results
 #[derive(Clone, Debug, Args)]
@@ -73,7 +64,7 @@ const SHARD_SEED: u64 = 1;
   bench-cli sweep --name mine --on slurm --shards 16 --sbatch '--time=2:00:00'
 
 Every node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
-a directory for the node's log. If the first runs all fail alike, or show that the node ignores a parameter, the sweep stops and \
+a directory for the node's log. If all configurations fail alike, or runs show that the node ignores a parameter, the sweep stops and \
 recommends nothing; --skip-preflight measures anyway.
 
 The output folder has the description of the sweep, sweep.toml, which repeats its runs. summary.md and -v list the \
@@ -130,120 +121,42 @@ pub struct SweepArgs {
     pub(super) limits: LimitArgs,
 }
 
-/// Executes the sweep. Exits with 1 if any run is not ok, so that scripts notice missing results.
+/// Executes the sweep. Exits with 1 if a run has failed, so that scripts notice missing results.
 pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
     }
-    let shard = args.shard.map(ShardChoice::resolve).transpose()?;
-    let whole = args.directory()?;
-    let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
-    let commands = Commands::new(std::env::args_os(), &whole);
-    let mut screen = Screen::new(args.runs.detail());
-    if shard.is_none() {
-        // Shards get no live report: rewriting it after each run would load a shared file system.
-        screen = screen.with_report(LiveReport::new(&directory, &args.limits));
-    }
-    if !args.dry_run {
-        args.build.run(args.runs.verbosity.quiet)?;
-    }
-    let existing = args.existing();
-    let resumes = existing != Existing::Replace;
-    // All shards need the same seed but cannot communicate, so they default to a fixed seed instead of a
-    // random one.
-    let seed_of_whole = description::seed_in(&whole, resumes, || SHARD_SEED)?;
-    let default_seed = || if shard.is_some() { seed_of_whole } else { random_seed() };
-    let (spec, why) =
-        args.description.resolve(&args.settings, &args.limits, &directory, resumes, default_seed)?;
-    let options = args.runs.options(&directory, existing, &args.description.engine, signals::STOPPING)?;
-    let options = Options { shard, ..options };
-    args.runs.warn_if_in_process(&spec);
-    if shard.is_some() && args.formats.given() {
-        no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
-    }
+    let sweep = LocalSweep::new(args)?;
     if args.dry_run {
-        if let Some(command) = &args.build.command {
-            outln!("{command}");
-        }
-        sweep::validate(&spec, &options)?;
-        artifacts::ensure_no_foreign_files(&directory)?;
-        let left = sweep::pending_runs(&spec, &options).map_err(|error| with_restart(error, &commands))?;
-        return dry_run::print_plan(&spec, left, &options);
+        return dry_run::run(args, &sweep);
     }
-    screen.note(&format!("engine: {} ({why})", spec.engine));
-    if let Some(sampled) = spec.sampled() {
-        screen.note(&format!("sample: {sampled}"));
-    }
-    if shard.is_some() && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen) {
+    let LocalSweep { spec, options, commands, .. } = &sweep;
+    let directory = &options.directory;
+    let mut screen = sweep.announce(args);
+    if options.shard.is_some()
+        && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen)
+    {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    let ended = match measure(&spec, &options, &mut screen, &commands, Runs::UnlessFutile) {
-        Ok(ended) => ended,
-        Err(error) if is_futile(&error) => return end_unrecommended(args, &error, spec, &directory),
-        Err(error) => return Err(error),
+    let ended = measure(spec, Runs::UnlessFutile, options, &mut screen, commands)?;
+    sweep.report(args, &ended, &screen)?;
+    let resume = match ended.end {
+        End::Finished => None,
+        End::Interrupted => {
+            let (done, csv) = (done(&ended.sweep), directory.join(CSV_FILE));
+            errln!("interrupted: {done} in {}; to resume:\n  {}", csv.display(), commands.resume);
+            return Ok(ExitCode::from(INTERRUPTED));
+        }
+        // Stopping early is not a failure, but it leaves a gate undecided.
+        End::Futile(why) => {
+            let resume = invocation::resume_with("--skip-preflight", directory);
+            let runs = count(ended.sweep.records.len(), "run");
+            errln!("warning: {why}");
+            errln!("stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {resume}");
+            Some(resume)
+        }
     };
-    match shard {
-        // Do not draw plots for a shard: it has too few runs, and many shards would be drawing at once.
-        Some(shard) => screen.note(&format!(
-            "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
-            done(&ended),
-            directory.display(),
-            shell::path(&whole)
-        )),
-        // After a second Ctrl-C, skip the plots.
-        None if options.stop.current() == Stop::Now => {}
-        None => {
-            output::write_reports(
-                &ended,
-                &directory,
-                args.runs.extent(),
-                &args.limits,
-                &args.formats,
-                args.plots.plots(),
-            )?;
-            output::print_size(&ended.records, &options);
-        }
-    }
-    if ended.stopped {
-        errln!(
-            "interrupted: {} in {}; to resume:\n  {}",
-            done(&ended),
-            directory.join(CSV_FILE).display(),
-            commands.resume
-        );
-        return Ok(ExitCode::from(INTERRUPTED));
-    }
-    Ok(exit_status(args, ended, &directory, None))
-}
-
-/// Returns whether a sweep was stopped because more runs would tell nothing new.
-fn is_futile(error: &anyhow::Error) -> bool {
-    error.is::<IgnoredParameter>() || error.is::<FailedAlike>()
-}
-
-/// Finishes a sweep that [`is_futile`]. Writes the usual files, but does
-/// not recommend a configuration. Stopping early is not a failure, but it leaves a gate undecided.
-fn end_unrecommended(
-    args: &SweepArgs,
-    why: &anyhow::Error,
-    spec: SweepSpec,
-    directory: &Path,
-) -> anyhow::Result<ExitCode> {
-    let StoredSweep { csv, records, .. } = StoredSweep::read(directory)?;
-    let sweep =
-        bench_report::Sweep { records: &records, spec: Some(&spec), axis: spec.axis.as_ref(), limits: &[] };
-    let analysis = sweep.conclude(args.formats.fit_range());
-    write_all(sweep, &analysis, &Outputs::next_to(&csv), &args.formats, args.plots.plots())?
-        .print(args.runs.extent());
-    if why.is::<FailedAlike>() {
-        output::print(&analysis, Some(&spec), directory, args.runs.extent());
-    }
-    errln!("warning: {why}");
-    let resume = invocation::resume_with("--skip-preflight", directory);
-    let runs = count(records.len(), "run");
-    errln!("stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {resume}");
-    let ended = SweepResult { planned: spec.run_count(), spec, records, stopped: false };
-    Ok(exit_status(args, ended, directory, Some(resume)))
+    Ok(exit_status(args, ended.sweep, directory, resume))
 }
 
 /// Formats progress as the start of a sentence: `1 of 3 runs is`.
@@ -269,35 +182,20 @@ fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: O
     if is_ok { gate::exit_status(&answer) } else { ExitCode::FAILURE }
 }
 
-/// Which runs of a sweep are executed.
-pub(super) enum Runs {
-    /// All, unless the node ignores a parameter, or the first runs all fail alike.
-    UnlessFutile,
-    /// All, or else the given ones, whatever they show.
-    Derived(Option<Vec<RunSpec>>),
-}
-
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
 pub(super) fn measure(
     spec: &SweepSpec,
+    runs: Runs,
     options: &Options,
     screen: &mut Screen,
     commands: &Commands,
-    runs: Runs,
-) -> anyhow::Result<SweepResult> {
+) -> anyhow::Result<Ended> {
     artifacts::ensure_no_foreign_files(&options.directory)?;
     if spec.backend() == Backend::Runner(ClockKind::Simulated) {
         screen.await_measurement();
     }
-    let result = match runs {
-        Runs::UnlessFutile => {
-            let mut watch = Watch::new(spec, options, screen);
-            sweep::run(spec, options, &mut StopIfAlike::new(spec, options, &mut watch))
-        }
-        Runs::Derived(chosen) => sweep::run_chosen(spec, chosen, options, screen),
-    };
-    result.map_err(|error| {
-        if screen.has_begun() && !error.is::<CannotResume>() && !is_futile(&error) {
+    sweep::execute(spec, runs, options, screen).map_err(|error| {
+        if screen.has_begun() && !error.is::<CannotResume>() {
             error.context(format!("the sweep has ended early; to resume it: {}", commands.resume))
         } else {
             with_restart(error, commands)

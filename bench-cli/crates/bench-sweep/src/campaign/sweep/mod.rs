@@ -5,12 +5,9 @@
 //!     └── sweep.toml in the folder                                            └──► Observer: progress
 //! ```
 
-#[doc(hidden)]
-pub mod alike;
 mod checks;
 pub mod extension;
 pub mod folder;
-mod ignored;
 mod kept_node;
 mod options;
 pub mod origin;
@@ -19,6 +16,7 @@ mod recorder;
 mod resume;
 mod scheduler;
 mod space;
+mod stopping;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -26,13 +24,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bench_test::judge::Cause;
 use bench_test::options::engine::ClockKind;
 use bench_test::runner::SIMULATOR_REVISION;
 
 pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
-pub use self::ignored::{IgnoredParameter, Watch};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::prepared::pending_runs;
@@ -44,6 +40,8 @@ pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_ma
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
+use self::stopping::StoppingRule;
+pub use self::stopping::{Futility, IgnoredParameter, Watch};
 use crate::engine::Backend;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
@@ -102,12 +100,6 @@ pub enum Event<'a> {
 pub trait Observer {
     /// Handles an event. Returning an error aborts the sweep.
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()>;
-
-    /// Follows [`Event::Completed`], with the cause if the run failed.
-    #[doc(hidden)]
-    fn judged(&mut self, _record: &RunRecord, _cause: Option<&Cause>) -> anyhow::Result<()> {
-        Ok(())
-    }
 }
 
 /// Ignores every event.
@@ -128,6 +120,36 @@ pub struct SweepResult {
     pub planned: usize,
     /// Whether the sweep was stopped early.
     pub stopped: bool,
+}
+
+/// A sweep that has ended, and how.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Ended {
+    pub sweep: SweepResult,
+    pub end: End,
+}
+
+/// How a sweep ended.
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum End {
+    Finished,
+    /// The user stopped it.
+    Interrupted,
+    /// More runs would tell nothing new, and the runs so far support no recommendation.
+    Futile(Futility),
+}
+
+/// Which runs of a sweep are executed.
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum Runs {
+    All,
+    /// All, unless the sweep turns out to be [futile](Futility).
+    UnlessFutile,
+    /// Only these, with their own repetition numbers and seeds.
+    Chosen(Vec<RunSpec>),
 }
 
 /// The error for a directory that holds an incompatible sweep. Replacing that sweep resolves the error.
@@ -222,6 +244,22 @@ pub fn run_chosen(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<SweepResult> {
+    execute(spec, chosen.map_or(Runs::All, Runs::Chosen), options, observer).map(|ended| ended.sweep)
+}
+
+/// Executes those of `runs` that have not been executed yet, and returns how the sweep ended.
+///
+/// # Errors
+/// As [`run`].
+#[doc(hidden)]
+pub fn execute(
+    spec: &SweepSpec,
+    runs: Runs,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<Ended> {
+    let may_stop = matches!(runs, Runs::UnlessFutile);
+    let chosen = if let Runs::Chosen(runs) = runs { Some(runs) } else { None };
     let planned = match &chosen {
         Some(runs) => {
             validate_chosen(spec, options)?;
@@ -245,12 +283,13 @@ pub fn run_chosen(
         let checked = runtime.block_on(checks::check(spec, &planned, &engine, options));
         // Ctrl-C also ends the programs that the checks start, which says nothing about those.
         if checked.is_err() && runtime.block_on(is_stopping(options)) {
-            return Ok(SweepResult {
+            let sweep = SweepResult {
                 spec: spec.clone(),
                 records: Vec::new(),
                 planned: planned.len(),
                 stopped: true,
-            });
+            };
+            return Ok(Ended { sweep, end: End::Interrupted });
         }
         for note in checked? {
             observer.on(Event::Noted(&note.to_string()))?;
@@ -260,7 +299,7 @@ pub fn run_chosen(
     // therefore the cost of starting a node.
     let start_cost = children_cpu() - cpu_before;
     let prepared = Prepared::open(spec, chosen, options)?;
-    runtime.block_on(prepared.run(engine, start_cost, options, observer))
+    runtime.block_on(prepared.run(engine, start_cost, may_stop, options, observer))
 }
 
 /// Returns whether a stop is requested, allowing for a signal that a child has handled sooner than this process.
@@ -274,9 +313,10 @@ impl Prepared {
         mut self,
         engine: Arc<Engine>,
         start_cost: Duration,
+        may_stop: bool,
         options: &Options,
         observer: &mut impl Observer,
-    ) -> anyhow::Result<SweepResult> {
+    ) -> anyhow::Result<Ended> {
         let Work { spec, remaining: Remaining { runs, tried, done }, planned, .. } = self.work;
         let jobs = options.jobs_of(&engine, &spec.node);
         let too_large = disk_warning(&runs, options);
@@ -305,20 +345,23 @@ impl Prepared {
             tried,
             unsized_runs,
             records: self.records,
+            rule: may_stop.then(|| StoppingRule::new(&spec, options)),
+            futility: None,
             observer,
         };
         let Options { deadline, latest_start, .. } = *options;
         let schedule = Schedule { jobs, start_cost, deadline, latest_start };
         let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
         recorder.observer.on(Event::Ended)?;
-        let records = recorder.records;
+        let Recorder { records, futility, .. } = recorder;
         self.csv.sync()?;
         let jobs = ended?;
         if spec.backend().clock() == ClockKind::Real {
             options.measured_jobs.set(jobs);
         }
         let stopped = options.stop.current() != Stop::No;
-        Ok(SweepResult { spec, records, planned, stopped })
+        let end = if stopped { End::Interrupted } else { futility.map_or(End::Finished, End::Futile) };
+        Ok(Ended { sweep: SweepResult { spec, records, planned, stopped }, end })
     }
 }
 

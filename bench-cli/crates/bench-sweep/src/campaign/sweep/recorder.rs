@@ -11,6 +11,7 @@ use bench_test::options::engine::ClockKind;
 use bench_test::page::RunPage;
 
 use super::scheduler::{Completed, Events, Job};
+use super::stopping::{Futility, StoppingRule};
 use super::{Event, Observer, Options, VERSION, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
@@ -29,6 +30,9 @@ pub(super) struct Recorder<'a, O> {
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
     pub unsized_runs: usize,
     pub records: Vec<RunRecord>,
+    pub rule: Option<StoppingRule<'a>>,
+    /// Why `rule` has stopped the sweep.
+    pub futility: Option<Futility>,
     pub observer: &'a mut O,
 }
 
@@ -97,7 +101,14 @@ impl<O: Observer> Events for Recorder<'_, O> {
         }
         let record = self.records.last().expect("it was just added");
         self.observer.on(Event::Completed(index, record))?;
-        self.observer.judged(record, completed.finished.outcome.cause())
+        if let Some(rule) = &mut self.rule {
+            self.futility = rule.check(&self.records, completed.finished.outcome.cause(), self.observer)?;
+        }
+        Ok(())
+    }
+
+    fn is_futile(&self) -> bool {
+        self.futility.is_some()
     }
 }
 

@@ -78,6 +78,11 @@ pub(super) trait Events {
     /// # Errors
     /// If the result cannot be saved. This aborts the sweep.
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()>;
+
+    /// Returns whether the remaining runs, including the active ones, should be abandoned.
+    fn is_futile(&self) -> bool {
+        false
+    }
 }
 
 /// The parallelism and time limits for executing runs.
@@ -121,6 +126,11 @@ pub(super) async fn execute<E: Execute>(
         cpu_before: children_cpu(),
     };
     loop {
+        if events.is_futile() {
+            scheduler.tasks.shutdown().await;
+            scheduler.running.values().try_for_each(|run| events.on(Event::Abandoned(run.index)))?;
+            return Ok(scheduler.jobs);
+        }
         while scheduler.has_room() {
             let Some(index) = scheduler.queue.pop_front() else { break };
             scheduler.start(index, &jobs[index], events)?;

@@ -1,0 +1,134 @@
+//! Decides when more runs of a sweep would tell nothing new.
+//!
+//! A sweep stops only on evidence about all its configurations: each of them has failed in the same way, or a
+//! parameter changes none of them.
+
+mod control_runs;
+mod ignored;
+
+use std::fmt;
+use std::mem::discriminant;
+
+use bench_harness::plural::count;
+use bench_test::judge::{Cause, Class};
+
+pub use self::ignored::IgnoredParameter;
+use self::ignored::Suspect;
+use super::{Event, Observer, Options};
+use crate::record::RunRecord;
+use crate::spec::{Node, SweepSpec};
+
+/// The number of runs that must fail alike.
+const MIN_FAILED_RUNS: usize = 3;
+
+/// Why more runs would tell nothing new.
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum Futility {
+    /// The node ignores a swept parameter.
+    Ignored(IgnoredParameter),
+    /// Every configuration has failed, each by the same kind of cause.
+    FailedAlike { runs: usize, reason: String },
+}
+
+impl fmt::Display for Futility {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Futility::Ignored(ignored) => ignored.fmt(f),
+            Futility::FailedAlike { runs, reason } => {
+                write!(f, "the first {} all failed alike: {reason}", count(*runs, "run"))
+            }
+        }
+    }
+}
+
+/// Examines a sweep's records after each run.
+pub(super) struct StoppingRule<'a> {
+    spec: &'a SweepSpec,
+    options: &'a Options,
+    /// The swept parameters that the node is not yet known to read.
+    suspects: Vec<Suspect>,
+    /// The causes of the runs so far, as long as all have failed alike.
+    failures: Option<Vec<Cause>>,
+}
+
+impl<'a> StoppingRule<'a> {
+    /// Creates the rule for a sweep of a user's node. It never stops a shard, or a sweep without preflight checks.
+    pub fn new(spec: &'a SweepSpec, options: &'a Options) -> StoppingRule<'a> {
+        let applies = options.preflight && options.shard.is_none() && spec.node != Node::Bundled;
+        let suspects = if applies { Suspect::all(spec) } else { Vec::new() };
+        StoppingRule { spec, options, suspects, failures: applies.then(Vec::new) }
+    }
+
+    /// Returns why the sweep should stop, if it should. `records` include those from before it was resumed. The
+    /// last is that of the run that has just ended, and `cause` is why that run failed.
+    pub fn check(
+        &mut self,
+        records: &[RunRecord],
+        cause: Option<&Cause>,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<Option<Futility>> {
+        match self.failed_alike(records, cause) {
+            None => Ok(self.ignored(records, observer)?.map(Futility::Ignored)),
+            alike => Ok(alike),
+        }
+    }
+
+    fn failed_alike(&mut self, records: &[RunRecord], cause: Option<&Cause>) -> Option<Futility> {
+        let mut failures = self.failures.take()?;
+        let cause = cause.filter(|cause| cause.class() != Class::NotTheNode)?;
+        failures.push(cause.clone());
+        // Anomalies of one class are alike, whichever nodes they hit. A user who resumes wants the other runs.
+        if discriminant(&failures[0]) != discriminant(cause) || failures.len() != records.len() {
+            return None;
+        }
+        self.failures = Some(failures);
+        // Even a crash may depend on a parameter, as a division by a fanout of 0 does.
+        let configurations = records.iter().filter(|record| record.run.repetition == 1).count();
+        let (runs, planned) = (records.len(), self.spec.run_count());
+        let covers_all = configurations * self.spec.grid.repetitions as usize >= planned;
+        let reason = records.last()?.measured.reason.clone();
+        (covers_all && (MIN_FAILED_RUNS..planned).contains(&runs))
+            .then_some(Futility::FailedAlike { runs, reason })
+    }
+
+    fn ignored(
+        &mut self,
+        records: &[RunRecord],
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<Option<IgnoredParameter>> {
+        for suspect in &mut self.suspects {
+            if let Some(ignored) = suspect.examine(self.spec, self.options, records, observer)? {
+                return Ok(Some(ignored));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Forwards events to another observer, and fails with [`IgnoredParameter`] once runs show that the node ignores a
+/// parameter. It can span several sweeps, such as the rounds of a search.
+pub struct Watch<'a, O> {
+    rule: StoppingRule<'a>,
+    observer: &'a mut O,
+    records: Vec<RunRecord>,
+}
+
+impl<'a, O: Observer> Watch<'a, O> {
+    /// Watches a sweep of a user's node, unless it is a shard or its preflight checks are skipped.
+    pub fn new(spec: &'a SweepSpec, options: &'a Options, observer: &'a mut O) -> Watch<'a, O> {
+        Watch { rule: StoppingRule::new(spec, options), observer, records: Vec::new() }
+    }
+}
+
+impl<O: Observer> Observer for Watch<'_, O> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        let Event::Completed(_, record) = event else { return self.observer.on(event) };
+        self.observer.on(event)?;
+        self.records.push(record.clone());
+        self.rule.ignored(&self.records, self.observer)?.map_or(Ok(()), |ignored| Err(ignored.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,187 @@
+//! Spawns `maelstrom test`, or `bench-cli test`, which takes the same arguments, and waits for its result.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use bench_harness::settings::{Fault, NodeCommand, Settings};
+use bench_test::config::DATA_VARIABLE;
+use bench_test::options::engine::ClockKind;
+use bench_test::options::shell;
+use bench_test::process::orphans;
+use bench_test::program::PATH_WITHOUT_PYENV;
+use bench_test::store::maelstrom_log;
+use tokio::process::Command;
+
+use super::arguments::{node_arguments, test_arguments};
+use super::exit_outcome::{self, RunFiles};
+use super::messages::MessageFigures;
+use super::phases::PhaseReader;
+use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
+use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
+use crate::record::{Outcome, Status};
+use crate::spec::RunSpec;
+use crate::supervise::process::{Exit, supervise};
+
+impl Engine {
+    /// Builds the child's command, and creates its log file and data folder.
+    fn command(&self, request: &RunRequest) -> io::Result<Command> {
+        let log = File::create(request.directory.join(LOG_FILE))?;
+        if needs_data_folder(&request.run) {
+            std::fs::create_dir_all(request.directory.join(DATA_FOLDER))?;
+        }
+        let mut command = Command::new(&self.program);
+        command
+            // Ask pyenv once, and not in each run.
+            .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
+            .args(self.arguments(&request.run, &request.node))
+            .envs(variables(&request.run, &request.node, &request.directory))
+            .envs(orphans::mark(&request.directory))
+            .current_dir(&request.directory)
+            .stdin(Stdio::null())
+            .stdout(log.try_clone()?)
+            .stderr(log);
+        Ok(command)
+    }
+
+    fn arguments(&self, run: &RunSpec, node: &NodeCommand) -> Vec<OsString> {
+        let mut arguments = self.leading_args.clone();
+        arguments.extend(test_arguments(&run.settings));
+        arguments.extend(run.seed.iter().flat_map(|seed| ["--seed".into(), seed.to_string().into()]));
+        if let Backend::Runner(clock) = self.backend(run) {
+            // Skip the plots, since drawing them would take CPU time from concurrent runs.
+            arguments.push("--no-plots".into());
+            if clock == ClockKind::Real {
+                arguments.push("--real-time".into());
+            }
+        }
+        arguments.extend(node_arguments(node));
+        arguments
+    }
+
+    /// Returns a shell command that repeats `run` from any directory, or `None` for an in-process run.
+    pub fn command_line(&self, run: &RunSpec, node: &NodeCommand) -> Option<String> {
+        if self.backend(run) == Backend::InProcess {
+            return None;
+        }
+        let program = self.program.display().to_string();
+        let arguments = self.arguments(run, node);
+        let words = arguments.iter().map(|word| word.to_string_lossy().into_owned());
+        let words: Vec<String> = std::iter::once(program).chain(words).collect();
+        // The run's directory does not exist yet, so use a temporary one.
+        let data = needs_data_folder(run).then(|| format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
+        let variables = node.env.iter().map(|(name, value)| format!("{name}={}", shell::quote(value)));
+        Some(data.into_iter().chain(variables).chain([shell::join(&words)]).collect::<Vec<_>>().join(" "))
+    }
+
+    /// Executes one run in a child process and reads its `results.edn`.
+    pub(in crate::engine) async fn run_process(
+        &self,
+        request: RunRequest,
+        progress: Progress,
+        stop: StopSignal,
+    ) -> Result<EngineResult, Interrupted> {
+        self.outcome(&request, progress, stop).await.unwrap_or_else(|error| {
+            let reason = format!("cannot run {}: {error}", self.program.display());
+            Ok(Outcome::failed(Status::RunnerFailed, reason).into())
+        })
+    }
+
+    async fn outcome(
+        &self,
+        request: &RunRequest,
+        progress: Progress,
+        stop: StopSignal,
+    ) -> io::Result<Result<EngineResult, Interrupted>> {
+        let command = self.command(request)?;
+        let log = request.directory.join(LOG_FILE);
+        let mut phases = PhaseReader::open(&log)?;
+        progress.enter(Phase::Starting);
+        let on_tick = || {
+            if let Some(phase) = phases.poll() {
+                progress.enter(phase);
+            }
+        };
+        let ended = supervise(command, request.deadline, stop, on_tick).await;
+        orphans::end_run(&request.directory);
+        let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
+        let fallback = files.fallback();
+        let status = match ended? {
+            Exit::Ended(status) => status,
+            Exit::Interrupted => return Ok(Err(Interrupted)),
+            Exit::TimedOut => {
+                let reason = format!(
+                    "killed after {} s without ending; --run-timeout sets another limit",
+                    request.deadline.as_secs()
+                );
+                return Ok(Ok(EngineResult { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
+            }
+        };
+        let output = maelstrom_log::tail(&log)?;
+        let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
+        let outcome = outcome.judged(files.findings(&request.run.settings));
+        let outcome = self.blame_maelstrom(outcome, &files, &request.run);
+        if outcome.status() != Status::Ok {
+            exit_outcome::prepend_reason(&log, &outcome)?;
+        }
+        let MessageFigures { routes, timer_p99 } = match self.backend(&request.run) {
+            Backend::Maelstrom => {
+                files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
+            }
+            _ => files.stored_figures(),
+        };
+        Ok(Ok(EngineResult {
+            distribution: exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes)),
+            timer_p99,
+            is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
+            outcome,
+            fallback,
+        }))
+    }
+
+    /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
+    fn blame_maelstrom(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
+        if self.backend(run) != Backend::Maelstrom
+            || outcome.status() == Status::Ok
+            || outcome.metrics().is_none()
+        {
+            return outcome;
+        }
+        match lost_replies::count(files, &run.settings) {
+            None => outcome,
+            Some(replies) => outcome.excused(format!(
+                "no operation succeeded although nodes sent {replies} replies: Maelstrom lost all of them"
+            )),
+        }
+    }
+}
+
+/// Returns whether the nemesis kills nodes, which then need a directory for durable state.
+fn needs_data_folder(run: &RunSpec) -> bool {
+    run.settings.nemesis.faults.contains(Fault::Kill)
+}
+
+/// Returns the variables to add to the nodes' environment, including the data directory if they need one.
+fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String, String)> {
+    let data =
+        std::path::absolute(directory.join(DATA_FOLDER)).unwrap_or_else(|_| directory.join(DATA_FOLDER));
+    let data = needs_data_folder(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
+    // The user's variables come last, so they can override the data directory.
+    data.into_iter().chain(node.env.iter().cloned()).collect()
+}
+
+/// Returns a wall-clock limit that only a hung run exceeds.
+pub(in crate::engine) fn default_deadline(settings: &Settings) -> Duration {
+    // Generous allowances for startup and checking.
+    const START: Duration = Duration::from_secs(60);
+    const CHECK: Duration = Duration::from_secs(60);
+    // Final reads time out after 5 s.
+    const FINAL_READS: Duration = Duration::from_secs(10);
+    let operations = settings.rate * settings.time_limit.as_secs_f64();
+    // Allow 10 ms per operation, which only a very slow checker needs.
+    let checks = CHECK + Duration::from_secs_f64(operations.min(1e6) / 100.0);
+    START + settings.time_limit + settings.recovery + FINAL_READS + checks
+}

@@ -1,0 +1,102 @@
+//! A sweep, or one of its shards, that this process executes.
+
+use std::path::PathBuf;
+
+use bench_sweep::campaign::sweep::{End, Ended, Existing, Options, folder};
+use bench_sweep::spec::SweepSpec;
+use bench_sweep::supervise::stop::Stop;
+use bench_test::options::shell;
+use bench_test::options::usage::random_seed;
+
+use super::shard::ShardChoice;
+use super::{SweepArgs, done};
+use crate::cli::flags::limits::LimitArgs;
+use crate::cli::flags::{description, no_effect};
+use crate::cli::output::invocation::Commands;
+use crate::cli::output::live::LiveReport;
+use crate::cli::output::progress::Screen;
+use crate::cli::{output, signals};
+
+/// The default seed of a sharded sweep. All shards need the same seed, but cannot communicate.
+const SHARD_SEED: u64 = 1;
+
+/// What the flags of `sweep` ask for.
+pub(super) struct LocalSweep {
+    pub spec: SweepSpec,
+    pub options: Options,
+    pub commands: Commands,
+    /// The folder of the whole sweep, of which a shard has a subfolder.
+    whole: PathBuf,
+    /// Why the engine was chosen.
+    engine_reason: String,
+}
+
+impl LocalSweep {
+    /// Resolves the flags, and builds the node unless this is a dry run.
+    pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
+        let shard = args.shard.map(ShardChoice::resolve).transpose()?;
+        let whole = args.directory()?;
+        let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
+        let existing = args.existing();
+        if !args.dry_run {
+            args.build.run(args.runs.verbosity.quiet)?;
+        }
+        let resumes = existing != Existing::Replace;
+        let seed_of_whole = description::seed_in(&whole, resumes, || SHARD_SEED)?;
+        let default_seed = || if shard.is_some() { seed_of_whole } else { random_seed() };
+        let (spec, engine_reason) =
+            args.description.resolve(&args.settings, &args.limits, &directory, resumes, default_seed)?;
+        let options = args.runs.options(&directory, existing, &args.description.engine, signals::STOPPING)?;
+        args.runs.warn_if_in_process(&spec);
+        if shard.is_some() && args.formats.given() {
+            no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
+        }
+        let commands = Commands::new(std::env::args_os(), &whole);
+        Ok(LocalSweep { spec, options: Options { shard, ..options }, commands, whole, engine_reason })
+    }
+
+    /// Prints the engine and the sample, and returns the screen for the sweep's progress.
+    pub fn announce(&self, args: &SweepArgs) -> Screen {
+        let screen = Screen::new(args.runs.detail());
+        screen.note(&format!("engine: {} ({})", self.spec.engine, self.engine_reason));
+        if let Some(sampled) = self.spec.sampled() {
+            screen.note(&format!("sample: {sampled}"));
+        }
+        match self.options.shard {
+            // Rewriting a live report after each run would load a shared file system.
+            Some(_) => screen,
+            None => screen.with_report(LiveReport::new(&self.options.directory, &args.limits)),
+        }
+    }
+
+    /// Prints the tables, and writes the plots and reports, however the sweep has ended.
+    pub fn report(
+        &self,
+        args: &SweepArgs,
+        Ended { sweep, end }: &Ended,
+        screen: &Screen,
+    ) -> anyhow::Result<()> {
+        let directory = &self.options.directory;
+        if let Some(shard) = self.options.shard {
+            // A shard has too few runs for plots, and many shards would be drawing at once.
+            screen.note(&format!(
+                "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
+                done(sweep),
+                directory.display(),
+                shell::path(&self.whole)
+            ));
+        } else if self.options.stop.current() != Stop::Now {
+            let limits = if let End::Futile(_) = end { &LimitArgs::none() } else { &args.limits };
+            output::write_reports(
+                sweep,
+                directory,
+                args.runs.extent(),
+                limits,
+                &args.formats,
+                args.plots.plots(),
+            )?;
+            output::print_size(&sweep.records, &self.options);
+        }
+        Ok(())
+    }
+}
