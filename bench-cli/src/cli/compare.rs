@@ -15,6 +15,7 @@ use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_fa
 use bench_sweep::analysis::{Series, Warning, names};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Names};
@@ -124,6 +125,11 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
         sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
     for (label, series) in labels.iter().zip(&groups) {
         Warning::timing(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
+    }
+    for (other, label) in stored.iter().zip(&labels).skip(1) {
+        if have_same_node(&stored[0], other) {
+            errln!("note: {} and {label} measured the same build of the node", labels[0]);
+        }
     }
     Warning::mixed_engines(records()).iter().for_each(|warning| errln!("warning: {warning}"));
     let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();

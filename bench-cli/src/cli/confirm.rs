@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use bench_report::confirm::{Confirmation, LEGEND};
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::confirm;
-use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::campaign::sweep::{CSV_FILE, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_test::options::usage::random_seed;
 use bench_test::output::wrap;
@@ -22,7 +22,7 @@ use super::output::artifacts::CONFIRMATION;
 use super::output::{artifacts, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
-use super::sweep::read;
+use super::sweep::{read, undecided_status};
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]
@@ -35,7 +35,7 @@ use super::sweep::read;
 For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.
 
 Exit status: 0 if every run of the recommended configurations stays below its limits; 1 if one does not or nothing is \
-recommended; 2 if the flags are wrong; 130 if it was interrupted.")]
+recommended; 2 if the flags are wrong; 4 if a simulated run was killed; 130 if it was interrupted.")]
 pub struct ConfirmArgs {
     /// The folder of the sweep that recommends, or its CSV
     #[arg(value_name = "SWEEP")]
@@ -78,7 +78,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
     let chosen =
         Some(confirm::runs_of(&spec, &recorded, &recommended)?).filter(|runs| runs.len() < spec.run_count());
-    let records = measure_derived(&spec, chosen, Some(&directory), args.force, &args.runs, &args.engine)?;
+    let build = folder::build_in(&recorded.csv.with_file_name(""));
+    let records =
+        measure_derived(&spec, build, chosen, Some(&directory), args.force, &args.runs, &args.engine)?;
     let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
 
     let series = Series::group(&records);
@@ -99,6 +101,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         [(CONFIRMATION, bench_report::confirm::markdown(&confirmations, &warnings, &command))],
     )?;
     outln!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
+    let undecided = records.iter().filter(|record| record.is_undecided()).count();
+    if undecided > 0 && records.iter().all(|record| record.is_ok() || record.is_undecided()) {
+        return Ok(undecided_status(undecided));
+    }
     let all = confirmations.iter().all(Confirmation::is_confirmed);
     let verdict = if all { "confirmed" } else { "not confirmed: some runs did not stay below their limits" };
     outln!("{verdict}");

@@ -9,6 +9,7 @@ use bench_sweep::campaign::sweep::ensure_runnable;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
+use bench_sweep::spec::description::Description;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::{Node, RunSpec, SweepSpec};
 use bench_test::flags::settings_args::{self, SettingsArgs};
@@ -77,11 +78,12 @@ fn adapted(arg: Arg) -> Arg {
 pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
-    let file = args.description.merged(&args.settings, &args.limits)?;
+    let Description { file, build, .. } =
+        args.description.merged(&args.settings, &args.limits, &args.build)?;
     let engine = flags.clock.engine().unwrap_or(file.engine);
     let has_workload = file.parameters.contains_key("workload");
     let out = if args.place.given() { args.place.directory("sweep")? } else { "results".into() };
-    args.build.run(is_quiet)?;
+    BuildArgs { command: build.command }.run(is_quiet)?;
     let spec = resolved(&file, engine)?;
     let run = spec.first_run()?;
     let workload = has_workload.then_some(run.settings.workload);

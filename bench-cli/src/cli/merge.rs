@@ -7,7 +7,6 @@ use bench_harness::plural::count;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
-use bench_sweep::record::RunRecord;
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::names::first_names;
 use bench_test::options::shell;
@@ -97,11 +96,15 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     if sweep.stopped {
         outln!("then merge again; to execute all missing runs here instead:\n  {}", command(out, ""));
     }
-    let ok = !sweep.stopped && sweep.records.iter().all(RunRecord::is_ok);
+    let undecided = sweep.records.iter().filter(|record| record.is_undecided()).count();
+    let ok = !sweep.stopped && sweep.records.iter().all(|record| record.is_ok() || record.is_undecided());
     let stored = gate::stored(merged.sweep, out);
     if let Some(answer) = args.fail_if.evaluate(&stored, &args.limits, |sweep| sweep) {
         gate::print(&answer);
         return Ok(gate::exit_status_of(&stored, &answer));
+    }
+    if ok && undecided > 0 {
+        return Ok(super::sweep::undecided_status(undecided));
     }
     Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

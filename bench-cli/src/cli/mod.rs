@@ -35,15 +35,18 @@ pub mod tune;
 mod usage;
 
 use bench_test::flags::test_args::HELP_WIDTH;
+use std::io;
 use std::process::ExitCode;
 
 use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
 use bench_test::errln;
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
+use bench_test::output::terminal;
 use bench_test::process::guard::Guard;
 use bench_test::process::traced;
 use bench_test::process::{guard, init};
+use bench_test::suite::CRASHED_STATUS;
 use clap::{Parser, Subcommand};
 
 pub use self::flags::limits;
@@ -110,7 +113,16 @@ pub fn run() -> ExitCode {
         return status;
     }
     usage::warn_of_dashes(manual::flags);
-    let cli = Cli::try_parse().unwrap_or_else(|error| usage::with_tip(error).exit());
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) if error.use_stderr() => usage::with_tip(error).exit(),
+        Err(help) => {
+            let printed = help
+                .print()
+                .or_else(|error| (error.kind() == io::ErrorKind::BrokenPipe).then_some(()).ok_or(error));
+            return with_output(printed, ExitCode::SUCCESS, ExitCode::FAILURE);
+        }
+    };
     usage::warn_of_overridden(manual::command);
     let result = match cli.command {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
@@ -130,10 +142,20 @@ pub fn run() -> ExitCode {
         Command::Man(args) => manual::man(&args),
         Command::Help { command } => manual::help(command.as_deref()),
     };
-    result.unwrap_or_else(|error| {
-        errln!("error: {}", invocation::within(&format!("{error:#}")));
-        usage::exit_status(&error)
-    })
+    match result {
+        Ok(status) => with_output(terminal::finish_stdout(), status, ExitCode::FAILURE),
+        Err(error) => {
+            errln!("error: {}", invocation::within(&format!("{error:#}")));
+            usage::exit_status(&error)
+        }
+    }
+}
+
+/// Reports output that could not be `written`, and then returns `failure` in place of a successful `status`.
+fn with_output(written: io::Result<()>, status: ExitCode, failure: ExitCode) -> ExitCode {
+    let Err(error) = written else { return status };
+    errln!("error: cannot write to stdout: {error}");
+    if status == ExitCode::SUCCESS { failure } else { status }
 }
 
 /// Handles the invocations by which a sweep starts its own executable: as a node, as the runner (`test`), or as
@@ -188,7 +210,9 @@ pub fn run_as_child() -> Option<ExitCode> {
     if command == "test" {
         usage::warn_of_dashes(manual::flags);
         usage::warn_of_overridden(manual::command);
-        return Some(guarded(|| test::main(arguments)));
+        let status = guarded(|| test::main(arguments));
+        // Status 1 would say that the node is invalid.
+        return Some(with_output(terminal::finish_stdout(), status, ExitCode::from(CRASHED_STATUS)));
     }
     (command == guard::COMMAND).then(|| {
         guard::main();

@@ -11,6 +11,7 @@ use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::gate::{Gate, GatedSweep};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::description::Build;
 use bench_test::options::engine::EngineKind;
 use bench_test::out;
 use clap::Args;
@@ -161,6 +162,14 @@ impl ParityArgs {
             (None, Some(out)) => seed_in(out, !self.force, || spec.seed)?,
             (None, None) => spec.seed,
         };
-        measure_derived(&spec, None, self.out.as_deref(), self.force, &self.runs, &self.engine)
+        measure_derived(
+            &spec,
+            Build::default(),
+            None,
+            self.out.as_deref(),
+            self.force,
+            &self.runs,
+            &self.engine,
+        )
     }
 }

@@ -20,6 +20,7 @@ use bench_sweep::campaign::tune;
 use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, TuneResult, TuneSpec};
 use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::description::Build;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -36,7 +37,7 @@ use bench_test::output::wrap;
 use bench_test::{errln, out, outln};
 use clap::Args;
 
-use super::flags::description::{DescriptionArgs, strategies_help, timeouts_help};
+use super::flags::description::{DescriptionArgs, Request, Resumed, strategies_help, timeouts_help};
 use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
@@ -84,7 +85,7 @@ node on the engine of --engine, too. Such runs are slow, so it then repeats only
 20 runs for one parameter.
 
 Exit status: 0 if fresh runs confirm a configuration; 1 if none is confirmed or a run cannot be executed; 2 if the flags \
-are wrong; 130 if it was interrupted.")]
+are wrong; 4 if none is confirmed and a simulated run was killed; 130 if it was interrupted.")]
 pub struct TuneArgs {
     /// Minimize msgs, median or max
     ///
@@ -167,15 +168,12 @@ const MAX_ADVICE_ROWS: usize = 6;
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
-    match &args.build.command {
-        Some(command) if args.dry_run => outln!("{command}"),
-        _ => args.build.run(args.runs.verbosity.quiet)?,
-    }
-    let spec = args.spec(&directory)?;
+    description::build(&args.build, args.dry_run, args.runs.verbosity.quiet)?;
+    let existing = if args.force { Existing::Replace } else { Existing::Resume };
+    let (spec, build) = args.spec(&directory, existing)?;
     let commands = Commands::new(std::env::args_os(), &directory);
     artifacts::ensure_no_foreign_files(&directory)?;
-    let existing = if args.force { Existing::Replace } else { Existing::Resume };
-    let options = args.runs.options(&directory, existing, &args.description.engine, STOPPING)?;
+    let options = args.runs.options(&directory, existing, &args.description.engine, build, STOPPING)?;
     let given = args.given_sweep(&directory)?;
     if args.dry_run {
         if let Some(given) = &given {
@@ -218,7 +216,13 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     )?;
     output::print_size(&found.searched.records, &options);
     print_tally(&found, given.as_ref());
-    Ok(print_answer(&found, &spec, &directory, args.runs.extent()))
+    let status = print_answer(&found, &spec, &directory, args.runs.extent());
+    let undecided = found.searched.records.iter().filter(|record| record.is_undecided()).count();
+    Ok(if found.recommended.is_none() && undecided > 0 {
+        super::sweep::undecided_status(undecided)
+    } else {
+        status
+    })
 }
 
 /// Returns whether the duration of a run depends on the speed of the node program, as in simulated time.
@@ -237,9 +241,15 @@ impl TuneArgs {
         folder.map(|folder| StoredSweep::read(&folder)).transpose()
     }
 
-    fn spec(&self, directory: &Path) -> anyhow::Result<TuneSpec> {
-        let resumed = (!self.force).then_some(directory);
-        let (mut file, choice) = self.description.file(&self.settings, &self.limits, resumed)?;
+    fn spec(&self, directory: &Path, existing: Existing) -> anyhow::Result<(TuneSpec, Build)> {
+        let mut resumed = Resumed::read(&[directory], existing)?;
+        // A search has one set of limits, so it cannot keep several of a sweep in its folder.
+        if let Some(stored) = resumed.description.as_mut().filter(|stored| stored.file.limits.len() > 1) {
+            stored.file.limits.clear();
+        }
+        let Request { mut description, engine_reason, rebuild } =
+            self.description.request(&self.settings, &self.limits, &self.build, resumed)?;
+        let file = &mut description.file;
         let limits: Limits = match file.limits.as_slice() {
             [] => DEFAULT_LIMIT.parse().map_err(anyhow::Error::msg)?,
             [only] => *only,
@@ -259,18 +269,15 @@ impl TuneArgs {
         if file.sample.take().is_some() {
             bail!(UsageError::new("tune itself chooses which configurations to measure; leave --sample out"));
         }
-        add_default_search_space(&mut file, &limits);
-        let mut sweep = description::complete(file, directory, !self.force, usage::random_seed)?;
-        self.description.engine.probe_node(&mut sweep, choice)?;
+        add_default_search_space(file, &limits);
+        let mut sweep = self.description.complete(&description, usage::random_seed())?;
+        description::build(&rebuild, self.dry_run, self.runs.verbosity.quiet)?;
+        self.description.engine.probe_node(&mut sweep, engine_reason)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new("--runs 1 is not enough for a check; give at least 2"));
         }
-        Ok(TuneSpec {
-            sweep,
-            limits,
-            minimize: self.minimize,
-            budget: self.time.map(Budget::Time).or(self.budget),
-        })
+        let budget = self.time.map(Budget::Time).or(self.budget);
+        Ok((TuneSpec { sweep, limits, minimize: self.minimize, budget }, description.build))
     }
 }
 

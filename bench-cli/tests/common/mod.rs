@@ -9,11 +9,13 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
+use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
 use bench_harness::results::Plots;
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{RunRecord, columns, csv_file};
+use signal_hook::consts::{SIGHUP, SIGINT};
 use tempfile::TempDir;
 
 pub fn fixtures() -> PathBuf {
@@ -60,7 +62,23 @@ pub fn called() -> String {
     assert_cmd::cargo::cargo_bin!("bench-cli").display().to_string()
 }
 
+/// Makes child processes start with the default dispositions of SIGHUP and SIGINT, which `nohup` and a background job
+/// ignore. `exec` keeps an ignored signal ignored, but resets a caught one, so this process catches and drops them.
+fn reset_signals_of_children() {
+    static RESET: Once = Once::new();
+    RESET.call_once(|| {
+        for signal in [SIGHUP, SIGINT] {
+            let is_ignored =
+                Command::new("sh").args(["-c", &format!("kill -{signal} $$")]).status().unwrap().success();
+            if is_ignored {
+                signal_hook::flag::register(signal, Arc::default()).unwrap();
+            }
+        }
+    });
+}
+
 pub fn bench_cli() -> Command {
+    reset_signals_of_children();
     let mut command = Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"));
     // Ask pyenv once, and not in each test.
     command.envs(bench_test::program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));

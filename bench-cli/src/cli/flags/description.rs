@@ -3,16 +3,18 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
-use bench_sweep::campaign::sweep::folder;
+use bench_sweep::campaign::sweep::{Existing, folder};
+use bench_sweep::spec::description::{Build, Description};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args::SettingsArgs;
-use bench_test::flags::shared::LaunchArgs;
+use bench_test::flags::shared::{BuildArgs, LaunchArgs};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
+use bench_test::outln;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgAction, Args};
 use node::StrategyKind;
@@ -27,7 +29,7 @@ use super::{challenges, no_effect};
 pub struct DescriptionArgs {
     /// A sweep to repeat: its folder, or its sweep.toml
     ///
-    /// Other flags override its settings.
+    /// Other flags override its settings. Its build command runs again; --build '' leaves it out.
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     spec: Option<PathBuf>,
     /// Settings and limits of a challenge, such as 3e
@@ -147,61 +149,93 @@ fn parameter(text: &str) -> Result<(String, ValueList), String> {
     Ok((name.to_owned(), ValueList(values.to_owned())))
 }
 
-impl DescriptionArgs {
-    /// Builds the sweep's spec, and returns it with the reason for the choice of engine.
-    ///
-    /// Without an explicit seed, a sweep that resumes in `directory` keeps its seed, and a new one gets
-    /// `default_seed`.
-    pub(crate) fn resolve(
-        &self,
-        settings: &SettingsArgs,
-        limits: &LimitArgs,
-        directory: &Path,
-        resumes: bool,
-        default_seed: impl FnOnce() -> u64,
-    ) -> anyhow::Result<(SweepSpec, String)> {
-        let (file, choice) = self.file(settings, limits, resumes.then_some(directory))?;
-        let mut spec = complete(file, directory, resumes, default_seed)?;
-        if let Some(described) = self.spec.as_ref().filter(|_| self.node.program.bin.is_none()) {
-            ensure_same_working_directory(&spec, described)?;
-        }
-        let why = self.engine.probe_node(&mut spec, choice)?;
-        Ok((spec, why))
-    }
+/// The sweep that a command resumes, if there is one.
+#[derive(Debug, Default)]
+pub(crate) struct Resumed {
+    pub description: Option<Description>,
+    /// The engine of its recorded runs.
+    engine: Option<EngineKind>,
+}
 
-    /// Merges `--spec`, `--challenge` and the other flags, in increasing priority, and chooses the engine.
-    ///
-    /// If none of them names an engine, the sweep keeps the engine of the runs in the folder `resumed`.
-    pub(crate) fn file(
+impl Resumed {
+    /// Reads the first of `folders` that holds a sweep, unless that is to be replaced.
+    pub(crate) fn read(folders: &[&Path], existing: Existing) -> anyhow::Result<Resumed> {
+        if existing == Existing::Replace {
+            return Ok(Resumed::default());
+        }
+        let description = folders.iter().find_map(|folder| folder::description_in(folder).transpose());
+        let engine = folders.iter().find_map(|folder| folder::engine_in(folder));
+        Ok(Resumed { description: description.transpose()?, engine })
+    }
+}
+
+/// What a command asks for, before the defaults are filled in.
+pub(crate) struct Request {
+    pub description: Description,
+    pub engine_reason: EngineReason,
+    /// The build command of `--spec`, if the sweep is new and has no `--build`. A resumed sweep must keep the program
+    /// that it began with.
+    pub rebuild: BuildArgs,
+}
+
+impl DescriptionArgs {
+    /// Lays the flags over the `resumed` sweep, and chooses the engine.
+    pub(crate) fn request(
         &self,
         settings: &SettingsArgs,
         limits: &LimitArgs,
-        resumed: Option<&Path>,
-    ) -> anyhow::Result<(SpecFile, EngineReason)> {
-        let mut file = self.merged(settings, limits)?;
+        build: &BuildArgs,
+        resumed: Resumed,
+    ) -> anyhow::Result<Request> {
+        let mut description = self.merged(settings, limits, build)?;
+        let is_rebuilt = build.command.is_none() && resumed.description.is_none();
+        let command = description.build.command().filter(|_| is_rebuilt).map(str::to_owned);
+        if let Some(stored) = resumed.description {
+            description = description.resuming(stored);
+        }
+        let file = &description.file;
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
-        let (engine, reason) =
-            self.engine.choose_for_folder(file.engine, resumed.and_then(folder::engine_in), on_engine)?;
+        let (engine, engine_reason) =
+            self.engine.choose_for_folder(file.engine, resumed.engine, on_engine)?;
         if let Some(spec) = on_engine(engine) {
             self.warn_of_ignored_flags(&spec, settings);
         }
-        file.engine = Some(engine);
-        Ok((file, reason))
+        description.file.engine = Some(engine);
+        Ok(Request { description, engine_reason, rebuild: BuildArgs { command } })
     }
 
-    /// Merges `--spec`, `--challenge` and the other flags, except those for the engine.
-    pub(crate) fn merged(&self, settings: &SettingsArgs, limits: &LimitArgs) -> anyhow::Result<SpecFile> {
+    /// Lays `--challenge` over `--spec`, and the other flags over both, except those for the engine.
+    pub(crate) fn merged(
+        &self,
+        settings: &SettingsArgs,
+        limits: &LimitArgs,
+        build: &BuildArgs,
+    ) -> anyhow::Result<Description> {
         let described = match &self.spec {
-            Some(path) if path.is_dir() => SpecFile::read(&path.join(SPEC_FILE))?,
-            Some(path) => SpecFile::read(path)?,
-            None => SpecFile::default(),
+            Some(path) if path.is_dir() => Description::read(&path.join(SPEC_FILE))?,
+            Some(path) => Description::read(path)?,
+            None => Description::default(),
         };
-        let challenge = self.challenge.clone().unwrap_or_default();
-        let flags = self.flags(settings, limits)?;
-        let file = described.clone().overlaid(challenge).overlaid(flags.clone());
-        no_effect::of_respellings(&file);
-        no_effect::of_inherited(&described, &flags.node, &file.node);
-        Ok(file)
+        let challenge = self.challenge.clone().unwrap_or_default().into();
+        let flags = self.flags(settings, limits, build)?;
+        let merged = described.clone().overlaid(challenge).overlaid(flags.clone());
+        no_effect::of_respellings(&merged.file);
+        no_effect::of_inherited(&described.file, &flags.file.node, &merged.file.node);
+        if let Some(command) = described.build.command().filter(|_| merged.build.command.is_none()) {
+            no_effect::of_build(command, "--bin names another program");
+        }
+        Ok(merged)
+    }
+
+    /// Fills in the defaults of `description`, and validates it.
+    pub(crate) fn complete(&self, description: &Description, default_seed: u64) -> anyhow::Result<SweepSpec> {
+        // `request` has chosen the engine, so `Embedded` is not used.
+        let spec = description.resolve(EngineKind::Embedded, default_seed);
+        let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
+        if let Some(described) = self.spec.as_ref().filter(|_| self.node.program.bin.is_none()) {
+            ensure_same_working_directory(&spec, described)?;
+        }
+        Ok(spec)
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.
@@ -223,42 +257,57 @@ impl DescriptionArgs {
         }
     }
 
-    /// Converts the flags alone into a partial spec.
-    fn flags(&self, settings: &SettingsArgs, limits: &LimitArgs) -> anyhow::Result<SpecFile> {
-        let NodeArgs { strategy, program, label } = &self.node;
+    /// Converts the flags alone into a layer of the description.
+    fn flags(
+        &self,
+        settings: &SettingsArgs,
+        limits: &LimitArgs,
+        build: &BuildArgs,
+    ) -> anyhow::Result<Description> {
+        let DescriptionArgs {
+            batch_timeout,
+            parameters: own,
+            repetitions,
+            sample,
+            axis,
+            node,
+            seed,
+            spec: _,
+            challenge: _,
+            engine: _,
+        } = self;
+        let NodeArgs { strategy, program, label } = node;
         let mut parameters = settings.given.clone();
-        parameters.extend(self.parameters.iter().cloned());
-        if let Some(timeouts) = &self.batch_timeout {
+        parameters.extend(own.iter().cloned());
+        if let Some(timeouts) = batch_timeout {
             parameters.insert(BATCH_TIMEOUT.to_owned(), timeouts.clone());
         }
         if !strategy.is_empty() {
             let names: Vec<&str> = strategy.iter().map(|strategy| strategy.name()).collect();
             parameters.insert(STRATEGY.to_owned(), ValueList(names.join(",")));
         }
-        Ok(SpecFile {
-            engine: None,
-            seed: self.seed,
-            repetitions: self.repetitions,
-            sample: self.sample,
-            x: self.axis.x.clone(),
+        let file = SpecFile {
+            seed: *seed,
+            repetitions: *repetitions,
+            sample: *sample,
+            x: axis.x.clone(),
             node: program.node(label.clone())?,
             parameters,
             limits: limits.given(),
             ..SpecFile::default()
-        })
+        };
+        let order = own.iter().map(|(name, _)| name.clone()).collect();
+        Ok(Description { file, build: Build { command: build.command.clone() }, order })
     }
 }
 
-/// Fills in the defaults of `file` and validates it. A sweep that resumes in `directory` keeps its seed.
-pub(crate) fn complete(
-    file: SpecFile,
-    directory: &Path,
-    resumes: bool,
-    default_seed: impl FnOnce() -> u64,
-) -> anyhow::Result<SweepSpec> {
-    let seed = seed_in(directory, resumes, default_seed)?;
-    // `Embedded` is only a fallback for a file that does not name an engine.
-    file.resolve(EngineKind::Embedded, seed).map_err(|error| UsageError::caused_by(&error).into())
+/// Runs a build command. A dry run only prints it.
+pub(crate) fn build(build: &BuildArgs, is_dry_run: bool, is_quiet: bool) -> anyhow::Result<()> {
+    match &build.command {
+        Some(command) if is_dry_run => outln!("{command}"),
+        _ => build.run(is_quiet)?,
+    }
+    Ok(())
 }
 
 /// Fails if the sweep stored at `stored_at` names its node by a path relative to another working directory.

@@ -59,6 +59,12 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
     }
 }
 
+/// Warns that `command`, the build command of `--spec`, is left out.
+pub(crate) fn of_build(command: &str, why: &str) {
+    let command = shell::quote(command);
+    errln!("warning: the build command of --spec is not run, since {why}; to run it, add --build {command}");
+}
+
 /// Warns if a stored sweep names its node by a relative path that is ambiguous: it resolves to one file from
 /// the current directory, and to another from the sweep's folder or one of its parents.
 pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {

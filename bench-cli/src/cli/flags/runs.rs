@@ -6,8 +6,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bench_sweep::campaign::sweep::{Existing, Keep, Options};
+use bench_sweep::campaign::sweep::{Existing, Keep, KeptNode, Options};
 use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::description::Build;
 use bench_test::flags::settings_args::positive;
 use bench_test::flags::shared::VerbosityArgs;
 use bench_test::options::durations;
@@ -34,7 +35,10 @@ pub struct RunArgs {
     /// run of --bin needs much CPU]
     #[arg(long, alias = "parallel", value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
-    /// Kill a run in real time after this long [default: derived from its time limit]
+    /// Kill a run after this much wall-clock time
+    ///
+    /// A simulated run that is killed is undecided. [default: derived from the time limit; in simulated time, none
+    /// while the run advances]
     #[arg(long, value_name = "TIME", hide_short_help = true, value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     run_timeout: Option<Duration>,
     /// The runs whose files to keep; a run of Maelstrom takes about 15 MB
@@ -96,6 +100,7 @@ impl RunArgs {
         directory: &Path,
         existing: Existing,
         engine: &EngineArgs,
+        build: Build,
         notice: &'static str,
     ) -> anyhow::Result<Options> {
         Ok(Options {
@@ -105,6 +110,7 @@ impl RunArgs {
             keep: self.keep,
             preflight: !self.skip_preflight,
             programs: engine.programs()?,
+            kept_node: KeptNode::from_build(build),
             stop: signals::listen(notice).context("cannot handle signals")?,
             ..Options::new(directory)?
         })

@@ -171,7 +171,7 @@ fn write_texts(
 }
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
-pub(crate) fn draw_figures(figures: &Figures<'_>, outputs: &Outputs) -> anyhow::Result<()> {
+pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyhow::Result<()> {
     let folder = figures_folder(outputs)?;
     let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;

@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Runs};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::description::Build;
 use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::errln;
 use bench_test::options::usage::UsageError;
@@ -22,6 +23,7 @@ use crate::cli::signals;
 /// If interrupted, prints how to resume and returns `None`.
 pub(crate) fn measure_derived(
     spec: &SweepSpec,
+    build: Build,
     chosen: Option<Vec<RunSpec>>,
     out: Option<&Path>,
     force: bool,
@@ -31,7 +33,7 @@ pub(crate) fn measure_derived(
     let temporary = tempfile::tempdir().context("cannot make a temporary folder")?;
     let directory = out.unwrap_or(temporary.path());
     let existing = if force { Existing::Replace } else { Existing::Resume };
-    let options = runs.options(directory, existing, engine, signals::STOPPING)?;
+    let options = runs.options(directory, existing, engine, build, signals::STOPPING)?;
     runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
     let chosen = chosen.map_or(Runs::All, Runs::Chosen);

@@ -12,16 +12,13 @@ use bench_test::options::engine::ClockKind;
 use bench_test::{errln, outln};
 
 use super::local::LocalSweep;
-use super::{SweepArgs, with_restart};
+use super::with_restart;
 use crate::cli::output::artifacts;
 use crate::cli::output::progress::{describe_parallelism, rounded};
 
 /// Prints what the sweep would execute, and fails where the sweep would refuse to start.
-pub(super) fn run(args: &SweepArgs, sweep: &LocalSweep) -> anyhow::Result<ExitCode> {
+pub(super) fn run(sweep: &LocalSweep) -> anyhow::Result<ExitCode> {
     let LocalSweep { spec, options, commands, .. } = sweep;
-    if let Some(command) = &args.build.command {
-        outln!("{command}");
-    }
     sweep::validate(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
     let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;

@@ -2,14 +2,16 @@
 
 use std::path::PathBuf;
 
-use bench_sweep::campaign::sweep::{End, Ended, Existing, Options, folder};
+use bench_sweep::campaign::sweep::{End, Ended, Options, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
+use bench_test::flags::shared::BuildArgs;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
 
 use super::shard::ShardChoice;
 use super::{SweepArgs, done};
+use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::{description, no_effect};
 use crate::cli::output::invocation::Commands;
@@ -38,15 +40,23 @@ impl LocalSweep {
         let whole = args.directory()?;
         let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
         let existing = args.existing();
-        if !args.dry_run {
-            args.build.run(args.runs.verbosity.quiet)?;
+        let build = |build: &BuildArgs| description::build(build, args.dry_run, args.runs.verbosity.quiet);
+        build(&args.build)?;
+        let resumed = Resumed::read(&[&directory, &whole], existing)?;
+        let Request { description, engine_reason, rebuild } =
+            args.description.request(&args.settings, &args.limits, &args.build, resumed)?;
+        let default_seed = if shard.is_some() { SHARD_SEED } else { random_seed() };
+        let mut spec = args.description.complete(&description, default_seed)?;
+        match &rebuild.command {
+            Some(command) if shard.is_some() => {
+                no_effect::of_build(command, "shards may share their program")
+            }
+            _ => build(&rebuild)?,
         }
-        let resumes = existing != Existing::Replace;
-        let seed_of_whole = description::seed_in(&whole, resumes, || SHARD_SEED)?;
-        let default_seed = || if shard.is_some() { seed_of_whole } else { random_seed() };
-        let (spec, engine_reason) =
-            args.description.resolve(&args.settings, &args.limits, &directory, resumes, default_seed)?;
-        let options = args.runs.options(&directory, existing, &args.description.engine, signals::STOPPING)?;
+        let engine = &args.description.engine;
+        let engine_reason = engine.probe_node(&mut spec, engine_reason)?;
+        let options =
+            args.runs.options(&directory, existing, engine, description.build, signals::STOPPING)?;
         args.runs.warn_if_in_process(&spec);
         if shard.is_some() && args.formats.given() {
             no_effect::warn("--format", "on a shard; pass it to bench-cli merge");

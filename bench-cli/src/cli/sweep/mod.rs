@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
-use bench_harness::plural::{are, count};
+use bench_harness::plural::{are, count, were};
 use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{
@@ -18,13 +18,12 @@ use bench_sweep::campaign::sweep::{
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
-use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
-use bench_test::errln;
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
 use bench_test::options::engine::ClockKind;
+use bench_test::{errln, outln};
 use clap::Args;
 
 use self::local::LocalSweep;
@@ -76,7 +75,7 @@ runs or other values extend it. If the program that --bin names was modified sin
 refuses to resume. It does not notice changes to files that the program starts. --force starts over.
 
 Exit status: 0 if every run in sweep.csv passed; 1 if a run failed or nothing could be measured; 2 if the flags are \
-wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided; 130 if it was interrupted."
+wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided or a simulated run was killed; 130 if it was interrupted."
 )]
 pub struct SweepArgs {
     #[command(flatten)]
@@ -128,7 +127,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let sweep = LocalSweep::new(args)?;
     if args.dry_run {
-        return dry_run::run(args, &sweep);
+        return dry_run::run(&sweep);
     }
     let LocalSweep { spec, options, commands, .. } = &sweep;
     let directory = &options.directory;
@@ -167,7 +166,8 @@ fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
 /// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted. `resume` is the
 /// command that finishes a sweep which ended early.
 fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: Option<String>) -> ExitCode {
-    let is_ok = !ended.stopped && ended.records.iter().all(RunRecord::is_ok);
+    let undecided = ended.records.iter().filter(|record| record.is_undecided()).count();
+    let is_ok = !ended.stopped && ended.records.iter().all(|record| record.is_ok() || record.is_undecided());
     let unmet = unmet(&conclude(&ended.records, View::new(&ended.spec.limits))).filter(|_| args.shard.is_none());
     let answer = args.fail_if.evaluate(&gate::stored(ended, directory), &args.limits, |sweep| match resume {
         Some(resume) => sweep.finished_by(resume),
@@ -175,11 +175,21 @@ fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: O
         None => sweep,
     });
     answer.iter().for_each(gate::print);
+    if answer.is_none() && is_ok && undecided > 0 {
+        return undecided_status(undecided);
+    }
     if let Some(condition) = unmet.filter(|_| answer.is_none() && is_ok) {
         Screen::new(args.runs.detail())
             .note(&format!("to exit with status 3 if the limits are not met, add --fail-if {condition}"));
     }
     if is_ok { gate::exit_status(&answer) } else { ExitCode::FAILURE }
+}
+
+/// Says that `runs` simulated runs were killed, and returns the exit status for that.
+pub(super) fn undecided_status(runs: usize) -> ExitCode {
+    let killed = format!("{} {} killed", count(runs, "simulated run"), were(runs));
+    outln!("undecided: {killed}; to decide, resume with a longer --run-timeout");
+    ExitCode::from(gate::UNDECIDED)
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.

@@ -20,6 +20,7 @@ use bench_test::{errln, out, outln};
 use clap::Args;
 
 use super::{SweepArgs, exit_status};
+use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::output;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
@@ -54,9 +55,16 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     let directory = std::path::absolute(args.directory()?).context("--out")?;
     let (commands, existing) = (Commands::new(std::env::args_os(), &directory), args.existing());
     let replaces = existing == Existing::Replace;
-    let (spec, why) =
-        args.description.resolve(&args.settings, &args.limits, &directory, !replaces, random_seed)?;
-    let options = args.runs.options(&directory, existing, &args.description.engine, DETACHING)?;
+    let resumed = Resumed::read(&[&directory], existing)?;
+    let Request { description, engine_reason, rebuild } =
+        args.description.request(&args.settings, &args.limits, &args.build, resumed)?;
+    let (engine, build) = (&args.description.engine, description.build.clone());
+    let mut spec = args.description.complete(&description, random_seed())?;
+    if !args.dry_run {
+        rebuild.run(args.runs.verbosity.quiet)?;
+    }
+    let why = engine.probe_node(&mut spec, engine_reason)?;
+    let options = args.runs.options(&directory, existing, engine, build, DETACHING)?;
     sweep::validate(&spec, &options)?;
     artifacts::ensure_no_foreign_files(&directory)?;
     let spec = if replaces {
@@ -65,7 +73,8 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     } else {
         sweep::extended(&spec, &directory)?
     };
-    let mut sweep = ClusterSweep::open(&directory, &spec, shards.get(), existing)?;
+    let mut sweep =
+        ClusterSweep::open(&directory, &spec, shards.get(), existing)?.with_build(description.build);
     if args.dry_run {
         return print_scripts(args, &options, &sweep).map(|()| ExitCode::SUCCESS);
     }

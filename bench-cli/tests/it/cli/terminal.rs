@@ -201,3 +201,19 @@ fn lines_fit_a_terminal_of_80_columns() {
         assert!(is_command || line.chars().count() <= 80, "{line}");
     }
 }
+
+#[test]
+#[cfg(linux)]
+fn output_that_cannot_be_written_is_an_error() {
+    let place = Place::new();
+    assert!(crate::common::small_sweep(&place, "s", &[]).status.success());
+    let node = crate::common::built_node();
+    let test =
+        format!("test --node-count 1 --time-limit 1 --recovery 1 --format junit --bin {}", node.display());
+    for (command, status) in [("compare s s --format json", 1), ("--help", 1), ("help", 1), (&test, 255)] {
+        let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
+        let output = place.bench(&command.split(' ').collect::<Vec<_>>()).stdout(full).output().unwrap();
+        let said = stderr(&output);
+        assert!(output.status.code() == Some(status) && said.contains("No space left"), "{command}: {said}");
+    }
+}

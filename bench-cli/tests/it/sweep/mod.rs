@@ -22,5 +22,6 @@ mod shards;
 mod simulated_time;
 #[cfg(linux)]
 mod slurm;
+mod stored_description;
 mod thresholds;
 mod usage;

@@ -59,3 +59,19 @@ fn a_node_that_wants_a_unit_gets_the_right_placeholder() {
     let said = stderr(&bench(place.0.path(), "sweep --engine embedded --bin ./a -- -b={batch_timeout_ms}"));
     assert!(said.contains("bad value Usage:") && said.contains("-b={batch_timeout}"), "{said}");
 }
+
+#[test]
+#[cfg(simulated)]
+fn a_parameter_that_matters_in_one_configuration_is_read() {
+    let place = Place::new();
+    let node = crate::common::built_node();
+    let timeout = r#"[ "$*" = "3 2 2" ] && t=400 || t=50"#;
+    program(
+        &place.path("n"),
+        &format!("#!/bin/sh\n{timeout}\nexec '{}' --batch-timeout ${{t}}ms", node.display()),
+    );
+    let flags = "sweep --engine simulated --seed 1 --node-count 2 --time-limit 1 --recovery 1 --rate 20 --jobs 1 --runs 1 \
+                 --param a=3,4 --param b=1,2 --param c=0..=3 --out out --bin ./n -- {a} {b} {c}";
+    let output = bench(place.0.path(), flags);
+    assert!(!stderr(&output).contains("ignores") && place.records().len() == 16, "{}", stderr(&output));
+}

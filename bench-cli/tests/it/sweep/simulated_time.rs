@@ -3,7 +3,7 @@
 #![cfg(simulated)]
 
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, fixture_node, stderr, stdout, timeless};
+use crate::common::{Place, bench, bench_cli, built_node, fixture_node, stderr, stdout, timeless};
 
 #[test]
 fn a_simulated_sweep_of_any_node_repeats_with_its_seed() {
@@ -42,4 +42,20 @@ fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
     command.args(flags.split_whitespace()).arg(fixture_node("workloads/stored.py"));
     let output = command.current_dir(&folder).output().expect("a finished sweep");
     assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
+}
+
+#[test]
+fn a_simulated_run_that_is_killed_is_undecided() {
+    let place = Place::new();
+    // An hour of simulated time takes far longer than the run's timeout.
+    let flags =
+        "--engine simulated --node-count 1 --time-limit 3600 --batch-timeout 100 --runs 1 --run-timeout 0.3";
+    let node = built_node();
+    for gate in ["", "--fail-if unmet --max-latency 1s"] {
+        let sweep = format!("sweep {flags} {gate} --out out --bin {}", node.display());
+        let output = bench(place.0.path(), &sweep);
+        assert_eq!(output.status.code(), Some(4), "{}{}", stdout(&output), stderr(&output));
+    }
+    // Resuming has repeated the run.
+    assert_eq!(place.records()[0].measured.attempts, 2);
 }

@@ -19,8 +19,8 @@ const MAX_SEPARATE_PLOTS: usize = 24;
 
 /// A sweep's conclusions, prepared for a page.
 #[derive(Clone, Debug)]
-pub struct Figures<'a> {
-    conclusions: &'a Conclusions<'a>,
+pub struct Figures<'c, 'a> {
+    conclusions: &'c Conclusions<'a>,
     /// The series of the conclusions, under the user's names.
     series: Vec<Series<'a>>,
     on_words: Option<Vec<Series<'a>>>,
@@ -28,10 +28,10 @@ pub struct Figures<'a> {
     page: Page,
 }
 
-impl<'a> Figures<'a> {
+impl<'c, 'a> Figures<'c, 'a> {
     /// # Errors
     /// If a rename has no effect, or two series would get the same name.
-    pub fn new(conclusions: &'a Conclusions<'a>, page: Page, renames: &[Rename]) -> Result<Figures<'a>, UsageError> {
+    pub fn new(conclusions: &'c Conclusions<'a>, page: Page, renames: &[Rename]) -> Result<Figures<'c, 'a>, UsageError> {
         let (mut series, mut on_words) = (conclusions.series().to_vec(), conclusions.on_words().map(<[_]>::to_vec));
         rename::apply(renames, &mut series)?;
         if let Some(series) = on_words.as_mut() {

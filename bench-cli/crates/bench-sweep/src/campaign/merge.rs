@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use bench_test::text;
 
-use super::sweep::folder::{add_distributions, files_in, label, spec_in, write_spec};
+use super::sweep::folder::{add_distributions, build_in, files_in, label, spec_in, write_spec};
 use super::sweep::origin::Origin;
 use super::sweep::{
     CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match, recorded,
@@ -121,7 +121,7 @@ pub fn merge_reporting(
     let of_shards: Vec<String> =
         damaged.flat_map(|part| distribution::warnings(&part.folder, &part.records)).collect();
     of_shards.iter().chain(latencies.warnings()).for_each(|warning| warn(warning));
-    write_spec(out, &spec, true)?;
+    write_spec(out, &spec, &build_in(&widest.folder), true)?;
     let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
     // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
     if let Some(origin) = origins.iter().find(|origin| origin.node.is_some()).or(origins.first()) {

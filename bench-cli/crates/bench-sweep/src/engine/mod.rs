@@ -38,7 +38,7 @@ pub struct RunRequest {
     /// The run's own directory. Exists and is empty if the backend [spawns a
     /// process](Backend::spawns_process).
     pub directory: PathBuf,
-    /// The wall-clock time after which the run is killed.
+    /// The wall-clock time after which the run is killed. With [`Duration::MAX`], it is killed only if it hangs.
     pub deadline: Duration,
 }
 
@@ -179,9 +179,9 @@ impl Execute for Engine {
 
     fn default_deadline(&self, run: &RunSpec) -> Duration {
         match self.backend(run) {
-            Backend::Maelstrom | Backend::Runner(_) => child::default_deadline(&run.settings),
-            // No deadline is needed, since the bundled node's state machine cannot hang.
-            Backend::InProcess => Duration::MAX,
+            Backend::Maelstrom | Backend::Runner(ClockKind::Real) => child::default_deadline(&run.settings),
+            // A busy machine makes a simulated run slower by any factor, but does not change its result.
+            Backend::Runner(ClockKind::Simulated) | Backend::InProcess => Duration::MAX,
         }
     }
 

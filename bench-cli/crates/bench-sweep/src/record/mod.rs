@@ -36,6 +36,7 @@ use jiff::Timestamp;
 use node::StrategyKind;
 
 pub(crate) use self::missing::MaybeMissing;
+use crate::engine::Backend;
 use crate::spec::RunSpec;
 pub use bench_harness::checker::Validity;
 pub use distribution::Distribution;
@@ -101,7 +102,16 @@ impl RunRecord {
     /// Returns whether the run says something about the node, that is, whether the runner itself did not
     /// fail. When a sweep is resumed, it repeats the runs for which this is false.
     pub fn is_result(&self) -> bool {
-        self.measured.status != Status::RunnerFailed
+        self.measured.status != Status::RunnerFailed && !self.is_undecided()
+    }
+
+    /// Returns whether the run was killed in simulated time. How long such a run takes depends on the machine, and
+    /// says nothing about the node's results.
+    #[doc(hidden)]
+    pub fn is_undecided(&self) -> bool {
+        self.measured.status == Status::TimedOut
+            && self.run.backend() == Backend::Runner(ClockKind::Simulated)
+            && !self.fell_back()
     }
 
     pub fn settings(&self) -> &Settings {

@@ -15,11 +15,11 @@ use bench_test::options::node::Node;
 use bench_test::options::setting_table::SettingDef;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
-use bench_test::text;
 use node::StrategyKind;
 use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::description::Description;
 use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
@@ -53,9 +53,9 @@ pub struct SpecFile {
     /// The upper limits that the runs' metrics are compared with.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<Limits>,
-    /// Accepted for compatibility, but ignored. Earlier versions used this key to list the grids that a sweep
-    /// had extended.
-    #[serde(skip_serializing)]
+    /// Accepted, but ignored. Earlier versions used this key to list the grids that a sweep had extended. The table
+    /// `build` is skipped in the same way, since it does not affect the runs.
+    #[serde(skip_serializing, alias = "build")]
     pub extends: IgnoredAny,
 }
 
@@ -79,6 +79,28 @@ impl NodeTable {
     fn is_bundled(&self) -> bool {
         *self == NodeTable::default()
     }
+
+    /// Returns whether `over` names no program, or the same one.
+    pub(super) fn keeps_program(&self, over: &NodeTable) -> bool {
+        let absolute = |node: &NodeTable| std::path::absolute(node.bin.as_ref()?).ok();
+        over.bin.is_none() || self.bin.is_some() && absolute(self) == absolute(over)
+    }
+
+    fn overlaid(self, over: NodeTable) -> NodeTable {
+        // The bundled node's arguments mean nothing to the user's program.
+        if self.bin.is_none() && over.bin.is_some() {
+            return over;
+        }
+        // Assume that another program is a new version: keep the arguments and the environment, but not the label.
+        let is_same_program = self.keeps_program(&over);
+        let NodeTable { bin, label, args, env } = over;
+        NodeTable {
+            bin: bin.or(self.bin),
+            label: label.or(self.label.filter(|_| is_same_program)),
+            args: args.or(self.args),
+            env: if env.is_empty() { self.env } else { env },
+        }
+    }
 }
 
 /// Deserializes an engine name, ignoring case.
@@ -92,17 +114,27 @@ impl SpecFile {
     /// # Errors
     /// If the file is unreadable or invalid; a parse error names the line.
     pub fn read(path: &Path) -> anyhow::Result<SpecFile> {
-        let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        let mut file: SpecFile =
-            toml::from_str(&text).with_context(|| format!("{} does not describe a sweep", path.display()))?;
-        // Older versions omitted `batch_timeout = "none"` when they stored a sweep, so restore it. A file
-        // counts as stored by a sweep, not written by hand, if it has both a seed and a node count.
-        let is_complete = file.seed.is_some() && file.parameters.contains_key("node_count");
-        if is_complete && file.node.bin.is_some() {
+        Description::read(path).map(|description| description.file)
+    }
+
+    pub(super) fn from_toml(text: &str) -> Result<SpecFile, toml::de::Error> {
+        let mut file: SpecFile = toml::from_str(text)?;
+        // Older versions omitted `batch_timeout = "none"` when they stored a sweep, so restore it.
+        if file.is_stored() && file.node.bin.is_some() {
             let timeouts = file.parameters.entry(BATCH_TIMEOUT.to_owned());
             timeouts.or_insert_with(|| ValueList(NO_BATCH_TIMEOUT.to_owned()));
         }
         Ok(file)
+    }
+
+    /// Returns whether the file has every key that all versions store, which one written by hand does not.
+    fn is_stored(&self) -> bool {
+        const SETTINGS: &str = "availability concurrency duplication latency latency_dist loss nemesis \
+                                nemesis_interval node_count rate time_limit topology";
+        self.engine.is_some()
+            && self.seed.is_some()
+            && self.repetitions.is_some()
+            && SETTINGS.split(' ').all(|name| self.parameters.contains_key(name))
     }
 
     /// Returns whether the sweep uses [`DEFAULT_BATCH_TIMEOUTS`] when no batch timeouts are given. The only
@@ -119,38 +151,22 @@ impl SpecFile {
 
     /// Merges two specifications; values in `over` take precedence.
     pub fn overlaid(mut self, over: SpecFile) -> SpecFile {
-        if over.node.bin.is_some() {
+        let SpecFile { engine, seed, repetitions, sample, x, node, parameters, limits, extends } = over;
+        if node.bin.is_some() {
             // Only the bundled node has strategies.
             self.parameters.remove(STRATEGY);
         }
-        self.parameters.extend(over.parameters);
-        let node = match over.node.bin {
-            // When the user's program replaces the bundled node, drop the bundled node's arguments.
-            Some(_) if self.node.bin.is_none() => over.node,
-            // When one program replaces another, assume that it is a new version: keep the arguments and the
-            // environment, but not the label.
-            Some(_) => NodeTable {
-                args: over.node.args.or(self.node.args),
-                env: if over.node.env.is_empty() { self.node.env } else { over.node.env },
-                ..over.node
-            },
-            None => NodeTable {
-                bin: self.node.bin,
-                label: over.node.label.or(self.node.label),
-                args: over.node.args.or(self.node.args),
-                env: if over.node.env.is_empty() { self.node.env } else { over.node.env },
-            },
-        };
+        self.parameters.extend(parameters);
         SpecFile {
-            engine: over.engine.or(self.engine),
-            seed: over.seed.or(self.seed),
-            repetitions: over.repetitions.or(self.repetitions),
-            sample: over.sample.or(self.sample),
-            x: over.x.or(self.x),
-            node,
+            engine: engine.or(self.engine),
+            seed: seed.or(self.seed),
+            repetitions: repetitions.or(self.repetitions),
+            sample: sample.or(self.sample),
+            x: x.or(self.x),
+            node: self.node.overlaid(node),
             parameters: self.parameters,
-            limits: if over.limits.is_empty() { self.limits } else { over.limits },
-            extends: IgnoredAny,
+            limits: if limits.is_empty() { self.limits } else { limits },
+            extends,
         }
     }
 

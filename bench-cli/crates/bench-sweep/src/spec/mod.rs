@@ -5,7 +5,8 @@
 //! | [`sweep`] | a sweep: engine, node, grid of parameters, repetitions, seed, limits |
 //! | [`run`], [`shard`] | a single run; the subset of runs for one of several machines |
 //! | `sample`, `seed` | a space-filling subset of a grid; the seed of a run |
-//! | [`mod@file`] | `sweep.toml`, and how flags override it |
+//! | [`mod@file`] | the keys of `sweep.toml`, and their defaults |
+//! | `description` | how flags are laid over a stored sweep; the build command |
 //! | [`parameter`] | the built-in and user-defined parameters that a sweep varies |
 //! | [`template`] | node arguments with placeholders for parameters |
 //! | [`limits`] | upper limits on a run's metrics |
@@ -15,6 +16,8 @@
 //! Settings, values and the syntax of lists are defined in [`bench_test::options`].
 
 pub mod command;
+#[doc(hidden)]
+pub mod description;
 pub mod file;
 pub mod limits;
 pub mod names;

@@ -41,10 +41,24 @@ pub enum Exit {
 /// # Errors
 /// If the process cannot be started.
 pub async fn supervise(
+    command: Command,
+    deadline: Duration,
+    stop: StopSignal,
+    mut on_tick: impl FnMut() + Send,
+) -> io::Result<Exit> {
+    let is_hung = || {
+        on_tick();
+        false
+    };
+    supervise_until(command, deadline, stop, is_hung).await
+}
+
+/// Like [`supervise`], but the process also times out once `is_hung` returns true at a tick.
+pub(crate) async fn supervise_until(
     mut command: Command,
     deadline: Duration,
     mut stop: StopSignal,
-    mut on_tick: impl FnMut() + Send,
+    mut is_hung: impl FnMut() -> bool + Send,
 ) -> io::Result<Exit> {
     capabilities::drop_sys_time()?;
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
@@ -62,14 +76,13 @@ pub async fn supervise(
                 terminate(&group, &mut child, &mut stop).await;
                 return Ok(Exit::Interrupted);
             }
-            () = &mut deadline => {
-                log::info!("{group} has reached its deadline");
-                terminate(&group, &mut child, &mut stop).await;
-                return Ok(Exit::TimedOut);
-            }
-            _ = ticks.tick() => on_tick(),
+            () = &mut deadline => break,
+            _ = ticks.tick() => if is_hung() { break },
         }
     }
+    log::info!("{group} has reached its deadline");
+    terminate(&group, &mut child, &mut stop).await;
+    Ok(Exit::TimedOut)
 }
 
 /// Returns the CPU time (user and system) of all reaped descendants of this process.

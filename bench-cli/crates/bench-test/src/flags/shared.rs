@@ -121,7 +121,9 @@ impl BuildArgs {
     /// # Errors
     /// If the command fails. The error includes its output.
     pub fn run(&self, is_quiet: bool) -> anyhow::Result<()> {
-        let Some(command) = &self.command else { return Ok(()) };
+        let Some(command) = self.command.as_ref().filter(|command| !command.trim().is_empty()) else {
+            return Ok(());
+        };
         if !is_quiet {
             errln!("building: {command}");
         }

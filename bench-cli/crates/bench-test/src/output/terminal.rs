@@ -8,20 +8,20 @@
 use std::borrow::Cow;
 use std::io::Write;
 use std::os::fd::AsFd;
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{fmt, io};
 
 use indicatif::MultiProgress;
 
 use crate::output::{markup, wrap};
 
-/// Like `print!`, but escapes control characters and ignores write errors.
+/// Like `print!`, but escapes control characters, and keeps a write error for the end of the program.
 #[macro_export]
 macro_rules! out {
     ($($text:tt)*) => { $crate::output::terminal::to_stdout(::std::format_args!($($text)*)) };
 }
 
-/// Like `println!`, but escapes control characters, ignores write errors, and wraps to the terminal's width.
+/// Like [`out!`], but ends the line, and wraps to the terminal's width.
 #[macro_export]
 macro_rules! outln {
     () => { $crate::output::terminal::to_stdout(::std::format_args!("\n")) };
@@ -62,13 +62,35 @@ fn columns_of(stream: impl AsFd) -> Option<usize> {
 
 /// Prints to stdout. Implements `out!` and `outln!`.
 pub fn to_stdout(text: fmt::Arguments<'_>) {
-    let _ = io::stdout().lock().write_all(plain(&text.to_string()).as_bytes());
+    if let Err(error) = io::stdout().lock().write_all(plain(&text.to_string()).as_bytes()) {
+        stdout_error().get_or_insert(error);
+    }
+}
+
+/// Returns the first error of [`to_stdout`].
+fn stdout_error() -> MutexGuard<'static, Option<io::Error>> {
+    static ERROR: Mutex<Option<io::Error>> = Mutex::new(None);
+    ERROR.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Flushes stdout. A program calls this before it exits.
+///
+/// # Errors
+/// If any output of `out!` or `outln!` was lost, unless its reader had closed the pipe.
+#[doc(hidden)]
+pub fn finish_stdout() -> io::Result<()> {
+    let flushed = io::stdout().flush();
+    unless_broken_pipe(stdout_error().take().map_or(flushed, Err))
 }
 
 /// Writes bytes to stdout unchanged. Ignores a broken pipe, but returns any other error.
 pub fn write_to_stdout(bytes: &[u8]) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
-    match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
+    unless_broken_pipe(stdout.write_all(bytes).and_then(|()| stdout.flush()))
+}
+
+fn unless_broken_pipe(written: io::Result<()>) -> io::Result<()> {
+    match written {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         written => written,
     }

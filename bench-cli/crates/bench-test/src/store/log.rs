@@ -4,10 +4,12 @@ use std::fs::File;
 use std::io;
 use std::io::{BufWriter, Write};
 use std::path::Path;
+use std::time::{Duration, Instant, SystemTime};
 
 use bench_harness::history;
 use bench_harness::history::{History, Op};
 use jiff::ZonedDateTime;
+use node::Time;
 
 use crate::config::Verbosity;
 use crate::wire::protocol_error::ProtocolError;
@@ -38,6 +40,8 @@ pub struct Log {
     /// Whether the run is over, so that the terminal shows nothing more and warnings no longer count.
     is_muted: bool,
     refused_while_muted: Option<(String, ProtocolError)>,
+    /// The real and the simulated time of the last [`Log::heartbeat`].
+    heartbeat: (Instant, Time),
 }
 
 impl Log {
@@ -52,7 +56,19 @@ impl Log {
             refused_while_muted: None,
             held: None,
             is_muted: false,
+            heartbeat: (Instant::now(), Time::ZERO),
         })
+    }
+
+    /// Touches the file once per real second while simulated time advances. A sweep tells a slow run from a hung one
+    /// by the file's modification time.
+    pub(crate) fn heartbeat(&mut self, now: Time) {
+        let (real, simulated) = self.heartbeat;
+        if now > simulated && real.elapsed() >= Duration::from_secs(1) {
+            self.heartbeat = (Instant::now(), now);
+            // The run does not depend on it.
+            let _ = self.file.get_ref().set_modified(SystemTime::now());
+        }
     }
 
     /// Buffers terminal output until [`Log::release`]. Does nothing if the terminal shows the nodes' messages

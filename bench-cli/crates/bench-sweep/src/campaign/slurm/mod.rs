@@ -32,6 +32,7 @@ use super::sweep::folder::replace_file;
 use super::sweep::origin::Origin;
 use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs, folder};
 use crate::engine::Engine;
+use crate::spec::description::Build;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::supervise::stop::Stop;
@@ -57,6 +58,7 @@ pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
 pub struct ClusterSweep<'a> {
     folder: &'a Path,
     spec: &'a SweepSpec,
+    build: Build,
     /// The number of shards.
     pub shards: u32,
     rows: ShardRows,
@@ -101,7 +103,14 @@ impl<'a> ClusterSweep<'a> {
                 remaining.push((shard, left));
             }
         }
-        Ok(ClusterSweep { folder, spec, shards, rows, known: records.len(), remaining })
+        let build = if existing == Existing::Replace { Build::default() } else { folder::build_in(folder) };
+        Ok(ClusterSweep { folder, spec, build, shards, rows, known: records.len(), remaining })
+    }
+
+    /// Sets how the node was built, which is stored with the sweep.
+    #[doc(hidden)]
+    pub fn with_build(self, build: Build) -> ClusterSweep<'a> {
+        ClusterSweep { build, ..self }
     }
 
     /// Submits a job array for the unfinished shards, and a merge job that runs after the array.
@@ -113,7 +122,7 @@ impl<'a> ClusterSweep<'a> {
         let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
-        folder::write_spec(self.folder, self.spec, true)?;
+        folder::write_spec(self.folder, self.spec, &self.build, true)?;
         replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;
         replace_file(&layout.merge_script(), &scripts.merge())?;
         let array = client::submit(&layout.array_script(), None).map_err(|error| explain(error, &layout))?;

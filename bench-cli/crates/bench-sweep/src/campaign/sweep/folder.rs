@@ -16,6 +16,7 @@ use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::Rows;
 use crate::record::{ROUTES_FILE, RunRecord, csv_file, distribution};
 use crate::spec::SweepSpec;
+use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::shard::Shard;
 
@@ -228,6 +229,19 @@ pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
     read_spec(&folder.join(SPEC_FILE))
 }
 
+/// Like [`spec_in`], but returns all that the file stores, to be laid under a command's flags.
+#[doc(hidden)]
+pub fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
+    let path = folder.join(SPEC_FILE);
+    path.exists().then(|| Description::read(&path)).transpose()
+}
+
+/// Returns how the node of the sweep in `folder` was built, as far as that is stored.
+#[doc(hidden)]
+pub fn build_in(folder: &Path) -> Build {
+    description_in(folder).ok().flatten().unwrap_or_default().build
+}
+
 /// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.
 pub(super) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
     if !path.exists() {
@@ -240,7 +254,12 @@ pub(super) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
 
 /// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
 /// grid, false if `tune` chooses runs from it. Removes the [`extension`] of the previous spec.
-pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> anyhow::Result<()> {
+pub(crate) fn write_spec(
+    folder: &Path,
+    spec: &SweepSpec,
+    build: &Build,
+    is_whole: bool,
+) -> anyhow::Result<()> {
     extension::remove(folder)?;
     let path = folder.join(SPEC_FILE);
     let heading = if is_whole {
@@ -251,7 +270,7 @@ pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> any
         "# The values among which bench-cli tune or confirm chose the configurations to run; sweep.csv has the runs."
             .to_owned()
     };
-    let text = format!("{heading}\n{}", SpecFile::from(spec).to_toml()?);
+    let text = format!("{heading}\n{}{}", SpecFile::from(spec).to_toml()?, build.to_toml()?);
     // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
     if fs::read_to_string(&path).is_ok_and(|there| there == text) {
         return Ok(());

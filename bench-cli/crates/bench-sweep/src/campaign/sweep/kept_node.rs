@@ -18,11 +18,16 @@ use bench_test::program::on_path;
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
+use crate::spec::description::Build;
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.
 #[derive(Clone, Debug, Default)]
-pub struct KeptNode(Arc<Mutex<Option<Kept>>>);
+pub struct KeptNode {
+    kept: Arc<Mutex<Option<Kept>>>,
+    /// How the node was built. Without it, a resumed sweep keeps what it has stored.
+    pub(super) build: Option<Build>,
+}
 
 #[derive(Debug)]
 struct Kept {
@@ -82,8 +87,14 @@ pub(super) struct Current {
 }
 
 impl KeptNode {
+    /// Creates the state for a node that `build` has made. Each sweep stores `build` in its `sweep.toml`.
+    #[doc(hidden)]
+    pub fn from_build(build: Build) -> KeptNode {
+        KeptNode { build: Some(build), ..KeptNode::default() }
+    }
+
     fn lock(&self) -> MutexGuard<'_, Option<Kept>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Records the node's current build, and copies the program into `folder` if it is a native executable.

@@ -9,7 +9,8 @@ use anyhow::{Context as _, bail};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
-use super::folder::{ORIGIN_FILE, read_toml, replace_file};
+use super::folder::{ORIGIN_FILE, StoredSweep, read_toml, replace_file};
+use crate::spec::Node;
 use crate::spec::shard::Shard;
 
 /// The build and shard that produced a folder's runs.
@@ -112,6 +113,18 @@ impl Origin {
         }
         Ok(())
     }
+}
+
+/// Returns whether two sweeps in different folders are known to have measured the same build of the user's node, with
+/// the same arguments and variables.
+#[doc(hidden)]
+pub fn have_same_node(a: &StoredSweep, b: &StoredSweep) -> bool {
+    let node = |sweep: &StoredSweep| {
+        let spec = sweep.spec.as_ref().filter(|spec| spec.node != Node::Bundled)?;
+        Some((Origin::read(&sweep.csv.with_file_name("")).ok()??, (spec.args.clone(), spec.env.clone())))
+    };
+    a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
+        && node(a).zip(node(b)).is_some_and(|(a, b)| a.0.has_same_node(&b.0) == Some(true) && a.1 == b.1)
 }
 
 #[cfg(test)]

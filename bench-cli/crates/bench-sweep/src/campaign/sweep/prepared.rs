@@ -208,7 +208,9 @@ impl Prepared {
         warnings.extend(of_files.iter().map(|warning| format!("warning: {warning}")));
         folder::label(&mut records, &work.spec);
         folder::add_distributions(&mut records, directory);
-        folder::write_spec(directory, &work.spec, is_whole)?;
+        let build =
+            options.kept_node.build.clone().or_else(|| (!replace).then(|| folder::build_in(directory)));
+        folder::write_spec(directory, &work.spec, &build.unwrap_or_default(), is_whole)?;
         if let Some(asked) = &work.extension {
             extension::write(directory, asked)?;
         }

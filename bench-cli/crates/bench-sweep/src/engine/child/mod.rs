@@ -1,10 +1,11 @@
 //! Executes a run in a child process: `maelstrom test` or `bench-cli test`.
 //!
-//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` follows its log. `exit_outcome`, `messages`
+//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` and `heartbeat` follow its logs. `exit_outcome`, `messages`
 //! and `lost_replies` read what it leaves.
 
 mod arguments;
 mod exit_outcome;
+mod heartbeat;
 mod lost_replies;
 mod messages;
 mod phases;

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_test::config::DATA_VARIABLE;
@@ -18,13 +18,14 @@ use tokio::process::Command;
 
 use super::arguments::{node_arguments, test_arguments};
 use super::exit_outcome::{self, RunFiles};
+use super::heartbeat::Heartbeat;
 use super::messages::MessageFigures;
 use super::phases::PhaseReader;
 use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
 use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
-use crate::supervise::process::{Exit, supervise};
+use crate::supervise::process::{Exit, supervise_until};
 
 impl Engine {
     /// Builds the child's command, and creates its log file and data folder.
@@ -100,12 +101,18 @@ impl Engine {
         let log = request.directory.join(LOG_FILE);
         let mut phases = PhaseReader::open(&log)?;
         progress.enter(Phase::Starting);
-        let on_tick = || {
+        let mut heartbeat =
+            Heartbeat::new(request.directory.join(STORE_FOLDER).join("current/jepsen.log"), Instant::now());
+        // Without a deadline, only a run that has stopped advancing is killed.
+        let max_silence =
+            (request.deadline == Duration::MAX).then(|| default_deadline(&request.run.settings));
+        let is_hung = || {
             if let Some(phase) = phases.poll() {
                 progress.enter(phase);
             }
+            max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)
         };
-        let ended = supervise(command, request.deadline, stop, on_tick).await;
+        let ended = supervise_until(command, request.deadline, stop, is_hung).await;
         orphans::end_run(&request.directory);
         let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
         let fallback = files.fallback();
@@ -113,9 +120,11 @@ impl Engine {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
             Exit::TimedOut => {
+                let (limit, what) =
+                    max_silence.map_or((request.deadline, "ending"), |max| (max, "advancing"));
                 let reason = format!(
-                    "killed after {} s without ending; --run-timeout sets another limit",
-                    request.deadline.as_secs()
+                    "killed after {} s without {what}; --run-timeout sets another limit",
+                    limit.as_secs()
                 );
                 return Ok(Ok(EngineResult { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
             }

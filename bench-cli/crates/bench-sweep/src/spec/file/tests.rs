@@ -69,6 +69,13 @@ fn a_file_of_an_older_sweep_without_timeouts_stays_without() {
 }
 
 #[test]
+fn a_seed_changes_only_the_seeds_of_a_file_written_by_hand() {
+    let text =
+        "engine = 'embedded'\nseed = 7\nrepetitions = 3\n[node]\nbin = 'x'\n[parameters]\nnode_count = 3";
+    assert_eq!(SpecFile::from_toml(text).unwrap().resolve(EngineKind::Embedded, 1).unwrap().run_count(), 18);
+}
+
+#[test]
 fn a_written_description_reads_back_as_it_was() {
     let text = "engine = \"embedded\"\nseed = 9\nrepetitions = 2\nsample = 9\nx = \"rate\"\n[node]\nbin = \"./a b.py\"\nlabel = \"my node\"\n\
         args = \"-t {batch_timeout_s}\"\nenv = [\"A=b c\", \"T={batch_timeout}\"]\n[parameters]\nbatch_timeout = \"50..=150:50\"\nnode_count = [5, 25]\n\

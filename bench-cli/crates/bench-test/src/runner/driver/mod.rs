@@ -334,6 +334,7 @@ impl<'a> Driver<'a> {
             return Err(io::Error::new(io::ErrorKind::TimedOut, "the run has reached its deadline").into());
         }
         if let Clock::Simulated(_) = self.clock {
+            self.log.heartbeat(self.now());
             let counts = self.run.message_counts();
             let busiest = || self.names.of(self.flood.busiest(&self.names));
             message_storm::ensure_no_storm(

@@ -1,0 +1,219 @@
+//! Everything that `sweep.toml` stores, and how the layers of a command are combined:
+//!
+//! ```text
+//! the sweep that is resumed ◄─ --spec ◄─ --challenge ◄─ other flags
+//! ```
+//!
+//! To store one more thing about how the node is made, add a field to [`Build`]. The functions here destructure
+//! their input, so the compiler asks what each layer does with it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Context as _;
+use bench_test::options::engine::EngineKind;
+use bench_test::text;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+use toml::Spanned;
+
+use super::file::{NodeTable, SpecFile};
+use super::{Parameter, RunSpec, SweepSpec};
+
+/// The `[build]` table of `sweep.toml`: how the node's program is made.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields, expecting = "a table [build] with the key command")]
+pub struct Build {
+    /// The shell command of `--build`. An empty one cancels that of a lower layer.
+    pub command: Option<String>,
+}
+
+impl Build {
+    fn overlaid(self, over: Build) -> Build {
+        let Build { command } = over;
+        Build { command: command.or(self.command) }
+    }
+
+    /// Returns the command, unless there is nothing to run.
+    pub fn command(&self) -> Option<&str> {
+        self.command.as_deref().filter(|command| !command.trim().is_empty())
+    }
+
+    /// Serializes the table, to be appended to a [`SpecFile`]. An empty table is left out.
+    pub(crate) fn to_toml(&self) -> anyhow::Result<String> {
+        let table = toml::to_string(&Build { command: self.command().map(str::to_owned) })?;
+        Ok(if table.is_empty() { table } else { format!("\n[build]\n{table}") })
+    }
+}
+
+/// One layer of a sweep's description, or several combined.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Description {
+    pub file: SpecFile,
+    pub build: Build,
+    /// The names of the parameters, in the order in which the user gave them.
+    pub order: Vec<String>,
+}
+
+impl From<SpecFile> for Description {
+    fn from(file: SpecFile) -> Description {
+        Description { file, ..Description::default() }
+    }
+}
+
+impl Description {
+    /// Reads a `sweep.toml`.
+    ///
+    /// # Errors
+    /// If the file is unreadable or invalid; a parse error names the line.
+    pub fn read(path: &Path) -> anyhow::Result<Description> {
+        #[derive(Default, Deserialize)]
+        #[serde(default)]
+        struct Rest {
+            build: Build,
+            parameters: BTreeMap<Spanned<String>, IgnoredAny>,
+        }
+        let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let invalid = || format!("{} does not describe a sweep", path.display());
+        let file = SpecFile::from_toml(&text).with_context(invalid)?;
+        let Rest { build, parameters } = toml::from_str(&text).with_context(invalid)?;
+        let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
+        names.sort_by_key(|name| name.span().start);
+        Ok(Description { file, build, order: names.into_iter().map(Spanned::into_inner).collect() })
+    }
+
+    /// Lays `over` over this description.
+    pub fn overlaid(self, over: Description) -> Description {
+        let Description { file, build, order } = over;
+        let is_same_program = self.file.node.keeps_program(&file.node);
+        Description {
+            file: self.file.overlaid(file),
+            build: if is_same_program { self.build.overlaid(build) } else { build },
+            order: [self.order, order].concat(),
+        }
+    }
+
+    /// Lays this description over what a resumed sweep keeps of its `stored` one.
+    ///
+    /// The sweep keeps whatever does not choose its runs. The command must state the rest, so that a command for
+    /// another node or network is refused instead of being completed from the folder.
+    pub fn resuming(mut self, stored: Description) -> Description {
+        let Description { file, build, order: _ } = stored;
+        // The engine is that of the recorded runs, which `--engine auto` keeps too.
+        let SpecFile {
+            seed,
+            limits,
+            x,
+            node,
+            engine: _,
+            repetitions: _,
+            sample: _,
+            parameters: _,
+            extends: _,
+        } = file;
+        let NodeTable { label, bin: _, args: _, env: _ } = node;
+        if x.is_some() {
+            // The stored axis stays even if this command alone does not vary it; see `resume::extended`.
+            self.order.clear();
+        }
+        let node = NodeTable { label, bin: self.file.node.bin.clone(), ..NodeTable::default() };
+        let file = SpecFile { seed, limits, node, ..SpecFile::default() };
+        Description { file, build, order: Vec::new() }.overlaid(self)
+    }
+
+    /// Like [`SpecFile::resolve`], but the default axis is the first parameter that the user gave.
+    ///
+    /// # Errors
+    /// As [`SpecFile::resolve`].
+    pub fn resolve(&self, engine: EngineKind, seed: u64) -> anyhow::Result<SweepSpec> {
+        let mut spec = self.file.clone().resolve(engine, seed)?;
+        if spec.axis.is_none() {
+            spec.axis = self.first_axis(&spec.outline()?);
+        }
+        Ok(spec)
+    }
+
+    /// Returns the first numeric parameter of the node that varies, if the runs alone would give another axis. They
+    /// have their parameters in alphabetical order.
+    fn first_axis(&self, runs: &[RunSpec]) -> Option<Parameter> {
+        let (default, varying) = (Parameter::default_axis(runs), Parameter::varying(runs));
+        let runs: Vec<&RunSpec> = runs.iter().collect();
+        let mut given = self.order.iter().filter_map(|name| Parameter::named(name).ok());
+        let first = given.find(|parameter| {
+            matches!(parameter, Parameter::User(_))
+                && varying.contains(parameter)
+                && parameter.is_numeric(&runs)
+        })?;
+        (default != Parameter::BatchTimeout && default != first).then_some(first)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STORED: &str = "seed = 9\n[node]\nbin = 'n'\nlabel = 'mine'\n[parameters]\nrate = 5\n\
+                          [[limits]]\nmax_ms = 150\n[build]\ncommand = 'make n'";
+
+    fn try_read(text: &str) -> anyhow::Result<Description> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text).unwrap();
+        Description::read(file.path())
+    }
+
+    fn read(text: &str) -> Description {
+        try_read(text).unwrap()
+    }
+
+    #[test]
+    fn a_resumed_sweep_keeps_what_the_command_does_not_replace() {
+        let stored = read(STORED);
+        let Description { file, build, .. } = read("[node]\nbin = 'n'").resuming(stored.clone());
+        assert_eq!((file.seed, &file.limits, &file.node), (Some(9), &stored.file.limits, &stored.file.node));
+        assert_eq!(build.command(), Some("make n"));
+        assert!(file.parameters.is_empty());
+        let other = read("[node]\nlabel = 'new'\n[[limits]]\nchallenge = '3e'\n[build]\ncommand = ''");
+        let resumed = other.clone().resuming(stored);
+        assert_eq!((&resumed.file.limits, &resumed.file.node), (&other.file.limits, &other.file.node));
+        assert_eq!(resumed.build.to_toml().unwrap(), "");
+    }
+
+    #[test]
+    fn the_label_and_the_build_belong_to_their_program() {
+        for (over, is_kept) in
+            [("", true), ("bin = 'n'", true), ("bin = './n'", true), ("bin = 'other'", false)]
+        {
+            let both = read(STORED).overlaid(read(&format!("[node]\n{over}")));
+            assert_eq!(
+                (both.file.node.label.is_some(), both.build.command.is_some()),
+                (is_kept, is_kept),
+                "{over}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_build_command_reads_back_as_it_was() {
+        let build = Build { command: Some("echo \"it's\" \\\n[node]".to_owned()) };
+        let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
+        assert_eq!(read(&text).build, build);
+        for (wrong, problem) in [("build = 'make'", "a table [build]"), ("[build]\ncomand = ''", "line 2")] {
+            let error = format!("{:#}", try_read(wrong).unwrap_err());
+            assert!(error.contains(problem), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_axis_is_the_first_numeric_parameter_that_varies() {
+        let axis = |parameters: &str| {
+            let text = format!("[node]\nbin = 'n'\nargs = '{{a}} {{b}} {{c}}'\n[parameters]\n{parameters}");
+            let spec = read(&text).resolve(EngineKind::Embedded, 1).unwrap();
+            let default = Parameter::default_axis(&spec.outline().unwrap());
+            spec.axis.unwrap_or(default).name().to_owned()
+        };
+        assert_eq!(axis("c = [1, 2]\nb = [1, 2]\na = [1, 2]"), "c");
+        assert_eq!(axis("c = 1\nb = [1, 2]\na = [1, 2]"), "b");
+        assert_eq!(axis("rate = [1, 2]\nc = ['x', 'y']\nb = [1, 2]\na = [1, 2]"), "b");
+        assert_eq!(axis("c = [1, 2]\nb = 1\na = 1\nbatch_timeout = [1, 2]"), "batch_timeout");
+    }
+}
