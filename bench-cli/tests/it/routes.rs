@@ -83,3 +83,17 @@ fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
         assert!((total.saturating_sub(400)..total).contains(&stable), "{stable} ms of {total}");
     }
 }
+
+#[test]
+fn a_digest_of_values_is_no_delivery() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let node = fixture_node("workloads/pull.py");
+    let flags =
+        "--node-count 3 --latency 100 --rate 50 --concurrency 3n --time-limit 3 --recovery 2 --seed 1";
+    let text = said(&place, &format!("test -w broadcast {flags} --bin {}", node.display()));
+    let routes = routes::read(&place.path("store/latest")).expect(&text).unwrap();
+    assert_eq!((routes.last_wait_ms, routes.messages.empty_type.as_str()), (0, "digest"), "{routes:?}");
+}

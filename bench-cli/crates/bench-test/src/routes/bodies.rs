@@ -1,8 +1,9 @@
 //! Finds the broadcast values in the messages of an unknown protocol.
 //!
 //! A number in a body may as well be a counter. So numbers are grouped by their *field*: the message's type and the
-//! path within the body. A field carries values if each of its numbers is a value that the sender had. The routes
-//! that follow from those fields count only if the clients' reads agree with them.
+//! path within the body. A field carries values if each of its numbers is a value that the sender had, and reads at
+//! the receiver then show it: a digest only lists values. The routes that follow from those fields count only if the
+//! clients' reads agree with them.
 
 use std::ops::Range;
 
@@ -11,7 +12,7 @@ use bench_harness::history::History;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::numbers::{Field, Scanned};
-use super::reads::Reads;
+use super::reads::{MAX_OVERTAKING, MAX_STORING, Reads};
 use super::{Followed, Routes, Tracer};
 use crate::store::journal::Journal;
 
@@ -26,13 +27,17 @@ pub fn follow(history: &History, journal: &Journal) -> Followed {
     let current: FxHashSet<Field> = run.fields_with_late_values().intersection(&plausible).copied().collect();
     let reads = Reads::sample(history, &run.scanned.indices);
     let traced =
-        |fields| Some((fields, run.trace(fields))).filter(|(_, tracer)| reads.follow_arrivals(tracer));
-    let candidates = || [&current, &plausible].into_iter().filter_map(traced);
-    let (_, tracer) = candidates()
-        .find(|(_, tracer)| reads.are_prompt(tracer))
-        .or_else(|| {
-            candidates().find(|(fields, tracer)| reads.need_one_delivery(tracer, &run.redeliveries(fields)))
-        })
+        |fields: &FxHashSet<Field>| Some(run.trace(fields)).filter(|tracer| reads.follow_arrivals(tracer));
+    let lags = run.lags(&reads);
+    let prompt = |(fields, max_lag): (&FxHashSet<Field>, u64)| {
+        traced(&fields.iter().copied().filter(|field| lags[field] <= max_lag).collect())
+    };
+    let delayed =
+        |fields| traced(fields).filter(|tracer| reads.need_one_delivery(tracer, &run.redeliveries(fields)));
+    let tracer = [(&current, MAX_OVERTAKING), (&current, MAX_STORING), (&plausible, MAX_STORING)]
+        .into_iter()
+        .find_map(prompt)
+        .or_else(|| [&current, &plausible].into_iter().find_map(delayed))
         .ok_or("the numbers in the messages between nodes do not explain the reads")?;
     let last_wait_ms = reads.last_wait_ms(&tracer);
     let routes =
@@ -123,6 +128,21 @@ impl<'a> Deliveries<'a> {
         let is_late = |&value: &u32| value as usize >= self.numbers.len() / 2;
         let all = self.fields(0..self.scanned.fields.len());
         all.filter_map(|(field, values)| values.iter().any(is_late).then_some(field)).collect()
+    }
+
+    /// Returns, for each field, the longest time after a delivery at which a read still lacked one of its values.
+    fn lags(&self, reads: &Reads) -> FxHashMap<Field, u64> {
+        let last_misses = reads.last_misses(self.history.nodes().len());
+        let mut lags: FxHashMap<Field, u64> = FxHashMap::default();
+        for &(at, dest, ref event) in &self.events {
+            let Event::Message { fields, .. } = event else { continue };
+            for (field, values) in self.fields(fields.clone()) {
+                let misses = values.iter().filter_map(|&value| last_misses[dest.index()].get(value as usize));
+                let lag = lags.entry(field).or_default();
+                *lag = misses.map(|missed| missed.saturating_sub(at)).fold(*lag, u64::max);
+            }
+        }
+        lags
     }
 
     fn trace(&self, carriers: &FxHashSet<Field>) -> Tracer {

@@ -2,10 +2,15 @@
 
 use bench_harness::address::NodeId;
 use bench_harness::history::{Element, History, OpType, OpValue};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Tracer;
 use crate::spacing::evenly_spaced;
+
+/// By how many nanoseconds a read can overtake a value in real time.
+pub(super) const MAX_OVERTAKING: u64 = 5_000_000;
+/// How many nanoseconds a node may take to store a value.
+pub(super) const MAX_STORING: u64 = 50_000_000;
 
 /// The final reads of a run, and a sample of the others. Times are in nanoseconds.
 pub(super) struct Reads(Vec<Read>);
@@ -58,17 +63,19 @@ impl Reads {
         })
     }
 
-    /// Returns whether reads show all values that had arrived well before.
-    pub(super) fn are_prompt(&self, tracer: &Tracer) -> bool {
-        /// How long a node may take to store a value.
-        const SLACK: u64 = 50_000_000;
-        self.pairs().all(|(read, value, shown)| {
-            shown || tracer.arrival(value, read.node).is_none_or(|at| at + SLACK > read.began)
-        })
+    /// Returns, by node and value, when the last read without the value began; 0 if there was none.
+    pub(super) fn last_misses(&self, nodes: usize) -> Vec<Vec<u64>> {
+        let mut misses = vec![vec![0; self.0.first().map_or(0, |read| read.shows.len())]; nodes];
+        for (read, value, _) in self.pairs().filter(|(_, _, shown)| !shown) {
+            let last = &mut misses[read.node.index()][value];
+            *last = read.began.max(*last);
+        }
+        misses
     }
 
-    /// Returns whether many values were read before a second message had brought them. If not, the first message may
-    /// only announce a value, and the time until reads show it is no wait in the node.
+    /// Returns whether many of the values that reads lacked after their arrival were read before a second message had
+    /// brought them. If not, the first message may only announce a value, and the time until reads show it is no
+    /// wait in the node.
     pub(super) fn need_one_delivery(
         &self,
         tracer: &Tracer,
@@ -77,9 +84,12 @@ impl Reads {
         const MIN_SHARE: f64 = 0.1;
         // The reads are in the order of time, so the first that shows a value decides.
         let mut was_enough: FxHashMap<(usize, NodeId), bool> = FxHashMap::default();
+        let mut delayed = FxHashSet::default();
         for (read, value, shown) in self.pairs() {
-            if shown && tracer.hops(value).nth(read.node.index()) > Some(0) {
-                let key = (value, read.node);
+            let key = (value, read.node);
+            if !shown && tracer.arrival(value, read.node).is_some_and(|at| at + MAX_STORING <= read.began) {
+                delayed.insert(key);
+            } else if shown && delayed.contains(&key) && tracer.hops(value).nth(read.node.index()) > Some(0) {
                 was_enough.entry(key).or_insert_with(|| second.get(&key).is_none_or(|&at| at > read.ended));
             }
         }
@@ -91,8 +101,6 @@ impl Reads {
     /// Reads are too rare to time a single value, but they meet values at all ages alike. So if `n` of these meetings
     /// lack the value, the mean wait is the age of the `n`th youngest.
     pub(super) fn last_wait_ms(&self, tracer: &Tracer) -> u64 {
-        /// In real time, a read can overtake a value by a few milliseconds.
-        const MIN_MS: u64 = 5;
         let values = self.0.first().map_or(0, |read| read.shows.len());
         let longest: Vec<Option<u16>> = (0..values).map(|value| tracer.hops(value).max()).collect();
         let meetings = || {
@@ -104,7 +112,7 @@ impl Reads {
         };
         let Some(nth) = meetings().filter(|(_, shown)| !shown).count().checked_sub(1) else { return 0 };
         let mut ages: Vec<u64> = meetings().map(|(age, _)| age).collect();
-        Some(*ages.select_nth_unstable(nth).1).filter(|&ms| ms >= MIN_MS).unwrap_or(0)
+        Some(*ages.select_nth_unstable(nth).1).filter(|&ms| ms >= MAX_OVERTAKING / 1_000_000).unwrap_or(0)
     }
 }
 
@@ -132,10 +140,10 @@ mod tests {
 
     #[test]
     fn a_wait_in_the_last_node_is_measured_by_few_reads() {
-        for (wait, estimate, is_prompt) in [(0, 0, true), (30, 25, true), (200, 195, false)] {
+        for (wait, estimate) in [(0, 0), (30, 25), (200, 195)] {
             let (tracer, reads) = run(wait);
             assert!(reads.follow_arrivals(&tracer));
-            assert_eq!((reads.last_wait_ms(&tracer), reads.are_prompt(&tracer)), (estimate, is_prompt));
+            assert_eq!(reads.last_wait_ms(&tracer), estimate);
         }
     }
 
