@@ -73,14 +73,11 @@ mod tests {
             Warning::few_operations(&Series::group(&records)[0]).map(|warning| warning.to_string())
         };
         let text = warning(EngineKind::Embedded, 700).unwrap();
-        assert!(text.contains("700 of the 2000") && text.contains("busy") && text.contains("held"), "{text}");
+        assert!(text.contains("700 of the 2000") && !text.contains("held"), "{text}");
         assert_eq!(warning(EngineKind::Embedded, 1800), None);
-        // 25 clients share 20 s.
+        // 25 clients share 20 s. A record does not say whether they waited for the node or for the network.
         let text = warning(EngineKind::Simulated, 500).unwrap();
-        assert!(
-            text.contains("The node held the clients up, for about 1000 ms") && !text.contains("busy"),
-            "{text}"
-        );
+        assert!(text.contains("one in 1000 ms") && !text.contains("held"), "{text}");
     }
 
     #[test]

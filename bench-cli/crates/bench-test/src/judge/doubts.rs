@@ -14,6 +14,7 @@ pub enum Circumstance {
     SmallRun,
     /// Only the history is known, without the number of nodes.
     UnknownNodes,
+    /// Messages were delivered so late that requests can have timed out.
     BusyMachine,
     /// A paused node answered a client that had left, so that nothing more was read from it.
     Pause,
@@ -58,13 +59,14 @@ impl Circumstance {
     /// Returns whether a correct node can have a finding with this cause under this circumstance.
     pub const fn explains(self, cause: &Cause) -> bool {
         use Cause::*;
-        let is_absence =
-            matches!(cause, Omission(_) | MissingValues | NeverSucceeded | Availability | NoFinalRead);
+        let is_timeout = matches!(cause, NeverSucceeded | Availability | NoFinalRead);
+        let is_absence = is_timeout || matches!(cause, Omission(_) | MissingValues);
         let is_silence = matches!(cause, Stuck | NeverAnswered);
         match self {
             Circumstance::SmallRun => matches!(cause, NeverSucceeded | NoFinalRead | Undecided),
             Circumstance::UnknownNodes | Circumstance::MessageLoss => matches!(cause, MissingValues),
-            Circumstance::BusyMachine | Circumstance::Pause | Circumstance::SlowNetwork => is_absence,
+            Circumstance::BusyMachine => is_timeout,
+            Circumstance::Pause | Circumstance::SlowNetwork => is_absence,
             Circumstance::NoLivenessCheck => is_silence,
             Circumstance::RepeatedRequests => matches!(cause, BrokeAfterRun),
             Circumstance::Polling => {

@@ -4,11 +4,10 @@ use bench_harness::checker::counterexample::{Claim, Counterexample};
 use bench_harness::checker::{Outcomes, Report, Validity, WorkloadResult, missing_values};
 use bench_harness::history::{Function, History, MalformedReply, OpType};
 use bench_harness::plural::count;
-use bench_harness::settings::{Faults, Settings, WorkloadKind};
+use bench_harness::settings::{Settings, WorkloadKind};
 
 use super::{Cause, Finding, Findings};
 use crate::explain;
-use crate::options::engine::ClockKind;
 use crate::store::journal::Journal;
 
 impl Findings {
@@ -130,28 +129,4 @@ fn never_succeeded(history: &History, report: &Report) -> Vec<Finding> {
 fn is_unread_counter(history: &History) -> bool {
     matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter)
         && !history.events().iter().any(|event| event.is_final && event.kind == OpType::Ok)
-}
-
-/// Returns a finding if a run made far fewer `operations` than its rate and time limit ask for.
-pub fn few_operations(settings: &Settings, operations: u64, clock: ClockKind) -> Option<Finding> {
-    /// Maelstrom's generator alone falls short by up to a tenth.
-    const MAX_SHORTFALL: f64 = 0.25;
-    let asked = settings.rate * settings.time_limit.as_secs_f64();
-    // Intervals are uniform from 0 to twice their mean, so their count has a variance of a third of its mean.
-    let noise = 4.0 * (asked / 3.0).sqrt();
-    (asked - operations as f64 > noise.max(MAX_SHORTFALL * asked)).then(|| {
-        let sentence = format!("clients made {operations} of the {asked:.0} operations that --rate asks for");
-        let cause = if clock == ClockKind::Real {
-            "Either the machine was too busy, or the node held the clients up".to_owned()
-        } else {
-            // Clients that are behind their schedule never pause.
-            let ms = 1e3 * settings.time_limit.as_secs_f64() * settings.client_count() as f64 / operations.max(1) as f64;
-            let has_faults = settings.nemesis.faults != Faults::default() || settings.message_faults.any();
-            let who = if has_faults { "The node or the faults" } else { "The node" };
-            format!("{who} held the clients up, for about {ms:.0$} ms in each operation", if ms < 10.0 { 2 } else { 0 })
-        };
-        Finding::new(Cause::FewOperations, sentence).with_evidence(format!(
-            "{cause}: each client waits for its reply, and --concurrency adds clients. Fewer operations raise msgs/op"
-        ))
-    })
 }

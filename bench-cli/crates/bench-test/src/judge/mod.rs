@@ -4,8 +4,8 @@
 //! Evidence ─► judge(policy) ─► Pass | Fail | Undecided
 //! ```
 //!
-//! `history` finds what the clients saw, and `nodes` what the nodes' output shows. `doubts` has the table of what may
-//! explain a finding, and `policy` that of what fails which command.
+//! `history` finds what the clients saw, `shortfall` why they made few operations, and `nodes` what the nodes' output
+//! shows. `doubts` has the table of what may explain a finding, and `policy` that of what fails which command.
 
 mod doubts;
 mod evidence;
@@ -14,6 +14,7 @@ mod history;
 mod judgement;
 mod nodes;
 mod policy;
+mod shortfall;
 
 use std::io;
 use std::ops::Deref;
@@ -24,9 +25,10 @@ use serde::{Deserialize, Serialize};
 pub use self::doubts::{Circumstance, Weight};
 pub use self::evidence::Evidence;
 pub use self::finding::{Cause, Class, Finding};
-pub use self::history::few_operations;
 pub use self::judgement::{Answer, Checked, Judgement, judge};
 pub use self::policy::Policy;
+pub use self::shortfall::few_operations;
+pub(crate) use self::shortfall::few_operations_in;
 use crate::error::{RunError, with_path};
 
 /// The file in a run's directory that lists its findings.

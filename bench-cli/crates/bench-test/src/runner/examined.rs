@@ -11,7 +11,7 @@ use super::RunControl;
 use super::driver::{DriverStats, Liveness};
 use crate::config::TestConfig;
 use crate::explain::{diagnosis, early_end, silence};
-use crate::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations};
+use crate::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations_in};
 use crate::output_tail::OutputTail;
 use crate::wire::protocol_error::ProtocolError;
 
@@ -68,7 +68,7 @@ impl Examined {
         causes.extend(broke.map(|finding| format!("Then, {}.", finding.sentence)));
         counterexamples.sort_by_key(|one| (one.claim() != Claim::WrongValue, one.claim() != Claim::Stuck));
         let diagnosis = diagnosis::diagnose(history, &report, &nodes);
-        let is_busy = findings.has(&Cause::BusyMachine);
+        let is_busy = findings.has(&Cause::BusyMachine) && stats.lateness.can_time_out_clients();
         let is_after_pause =
             !refused.is_empty() && refused.iter().all(|(_, line)| matches!(line, ProtocolError::Resumed(..)));
         let evidence = Evidence::completed(findings, report.validity(), history)
@@ -105,7 +105,12 @@ fn of_runner(spec: &TestConfig, control: &RunControl, stats: &DriverStats, repor
         ));
     }
     if control.plan.is_none() && spec.max_operations.is_none() {
-        findings.extend(few_operations(&spec.settings, report.stats.invocations, spec.clock));
+        findings.extend(few_operations_in(
+            Some(&stats.journal),
+            &spec.settings,
+            report.stats.invocations,
+            spec.clock,
+        ));
     }
     let lateness = stats.lateness.warning(spec.settings.latency.mean);
     findings

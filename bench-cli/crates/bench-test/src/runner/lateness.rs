@@ -18,14 +18,18 @@ pub struct Lateness {
     pub max: Duration,
 }
 
-/// The 99th percentile of how late real Maelstrom delivers messages, measured on a busy 2-core machine.
+/// The lateness (p99) that the runner allows itself: that of real Maelstrom on the machine that the runner was
+/// calibrated on.
 const MAELSTROM_P99: Duration = Duration::from_micros(2_700);
 
-/// Returns whether deliveries were late enough to distort the run's metrics: `p99` exceeds both 2.7 ms and
-/// 2.7 % of the mean network `latency`.
+/// An upper bound on the number of messages in a row that a value or an operation needs.
+#[doc(hidden)]
+pub const MAX_HOPS: u32 = 20;
+
+/// Returns whether the runner's deliveries were late enough to distort the run's metrics: `p99` exceeds both 2.7 ms
+/// and 2.7 % of the mean network `latency`.
 ///
-/// The first limit is real Maelstrom's own lateness. The second allows more on a slow network, where the same
-/// delay is a smaller share of the measured latencies.
+/// The second limit allows more on a slow network, where the same delay is a smaller share of the measured latencies.
 pub fn is_late(p99: Duration, latency: Duration) -> bool {
     p99 > MAELSTROM_P99.max(latency.mul_f64(0.027))
 }
@@ -49,12 +53,18 @@ impl Lateness {
             .then(|| Lateness::from_samples(late))
     }
 
+    /// Returns whether deliveries were late enough to make a client's request time out.
+    pub(crate) fn can_time_out_clients(&self) -> bool {
+        const MIN_CLIENT_TIMEOUT: Duration = Duration::from_secs(1);
+        self.p99 * MAX_HOPS >= MIN_CLIENT_TIMEOUT
+    }
+
     /// Returns a warning if deliveries were too late for a network with this mean latency. See [`is_late`].
     pub fn warning(&self, latency: Duration) -> Option<String> {
         is_late(self.p99, latency).then(|| {
             format!(
                 "WARN messages were delivered up to {:.1} ms late (p99; {:.1} ms at most): this machine is too busy, \
-                 so measured latencies are too high. Close other programs, or lower --jobs of a sweep.",
+                 so measured latencies are too high. Close other programs.",
                 milliseconds(self.p99),
                 milliseconds(self.max)
             )
