@@ -18,7 +18,7 @@ use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Limits, Names};
+use bench_sweep::spec::{Limits, Names, Parameter};
 use bench_test::output::wrap::wrapped;
 use bench_test::{errln, out, outln};
 use clap::{Args, ValueEnum};
@@ -37,12 +37,12 @@ use super::sweep::read;
 
 If the sweeps have limits, compare begins with each sweep's best passing configuration and the verdicts that changed.
 
-The values that the first sweep's limits name are primary: they decide the verdict. Without limits, these are msgs/op, \
-median and max. All other differences are exploratory.
+Only metrics that the first sweep limits decide, averaged over the timeouts. Without limits, these are msgs/op, median \
+and max. Simulated sweeps with the same --seed are compared run by run, which shows much smaller changes.
 
 Exit status: 1 if the sweeps cannot be read or compared; 2 if the flags are wrong; else 0. With --fail-on-regression: 3 \
-if a primary difference is a regression, or a configuration newly fails, has doubled or no longer meets its limits; 4 if \
-runs or values are missing, or too few to exclude a doubling.")]
+if such a metric is worse, or a configuration newly fails, has doubled or no longer meets its limits; 4 if \
+runs or metrics are missing, or the runs are so noisy that a doubling could go unnoticed.")]
 pub struct CompareArgs {
     /// The folders of the sweeps, or their CSVs; the others are compared with the first
     #[arg(value_name = "SWEEP", num_args = 2.., required = true)]
@@ -235,8 +235,16 @@ fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
 
 /// Explains why two labelled sweeps have no configuration in common.
 fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 2]) -> String {
+    let parameters = |rows: &[RunRecord]| Parameter::all(rows.iter().map(|record| &record.run));
+    for (name, own, others) in [(first, before, after), (other, after, before)] {
+        let others = parameters(others);
+        let is_extra = |one: &Parameter| matches!(one, Parameter::User(_)) && !others.contains(one);
+        if let Some(extra) = parameters(own).into_iter().find(is_extra) {
+            return format!("cannot pair the runs: only {name} has the parameter {}", extra.name());
+        }
+    }
     let mut text = format!(
-        "{first} and {other} share no series and timeout with usable runs, so there is nothing to compare"
+        "cannot pair the runs: {first} and {other} have no configuration with correct runs in common"
     );
     for (rows, name) in [(before, first), (after, other)] {
         if !rows.iter().any(RunRecord::is_ok) {
@@ -291,5 +299,9 @@ mod tests {
         assert!(said.ends_with("\n  a: 25 nodes; b: 5 nodes\n  a: 50 ms; b: 100 ms"), "{said}");
         let failed = [run(25, 50).with(|record| record.measured.status = Status::Crashed)];
         assert!(nothing_to_compare([("a", &one), ("b", &failed)]).ends_with("; no run of b passed"));
+        let size = ("max_batch".to_owned(), bench_test::options::value::Value::Duration(Default::default()));
+        let delta = [run(25, 50).with(|record| record.run.parameters.push(size))];
+        let said = nothing_to_compare([("a", &one), ("b", &delta)]);
+        assert_eq!(said, "cannot pair the runs: only b has the parameter max_batch");
     }
 }

@@ -106,7 +106,6 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         return Ok(undecided_status(undecided));
     }
     let all = confirmations.iter().all(Confirmation::is_confirmed);
-    let verdict = if all { "confirmed" } else { "not confirmed: some runs did not stay below their limits" };
-    outln!("{verdict}");
+    outln!("{}", bench_report::confirm::verdict(&confirmations));
     Ok(if all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -39,7 +39,7 @@ fn the_command_of_an_undecided_gate_decides_it() {
         assert_ends(&compare(), 4, &format!("undecided: {missing}"));
         follow_advice(&place, &compare());
     }
-    assert_ends(&compare(), 0, "passed: no regression; one above ");
+    assert_ends(&compare(), 0, "passed: ");
 
     let rows = records(&place.path("new"));
     write_csv(&place.path("new/sweep.csv"), &rows[..0]);
@@ -120,7 +120,7 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
     let crash =
         "func() <-chan time.Time { if n.batchTimeout == 400*time.Millisecond { panic(1) }; return WAIT }()";
     for (wait, statuses, said) in [
-        ("time.NewTimer(n.batchTimeout).C", [0, 0], "**passed: no regression; one above "),
+        ("time.NewTimer(n.batchTimeout).C", [0, 0], "**passed: messages and latency are no worse "),
         ("time.After(2 * n.batchTimeout)", [0, 3], "**FAILED, since my-node is worse: "),
         (&crash.replace("WAIT", WAIT), [1, 3], "**FAILED, since my-node at 400 ms failed in "),
         // The sweep ends early, since the node ignores the timeout.

@@ -97,7 +97,10 @@ impl Comparison<'_> {
         let better = self.metrics(|one| one.conclusion == Conclusion::Better).join(", ");
         let is_tested = |one: &Difference| one.conclusion != Conclusion::SingleRuns || is_equal(one);
         let tested = self.metrics(is_tested).join(", ");
-        match (worse.is_empty(), better.is_empty()) {
+        let is_missing = |metric: &&Metric| !self.primary().any(|one| one.figure == **metric);
+        let missing: Vec<_> =
+            self.question.figures.iter().filter(is_missing).map(|metric| metric.label()).collect();
+        let verdict = match (worse.is_empty(), better.is_empty()) {
             (false, false) => format!("{other} is worse than {first} in {worse}, and better in {better}"),
             (false, true) => format!("{other} is worse than {first} in {worse}"),
             (true, false) => format!("{other} is better than {first} in {better}"),
@@ -105,6 +108,11 @@ impl Comparison<'_> {
                 format!("undecided: too few runs to tell whether {other} differs from {first}; add --runs")
             }
             (true, true) => format!("{other} does not differ significantly from {first} in {tested}"),
+        };
+        if missing.is_empty() {
+            verdict
+        } else {
+            format!("{verdict}; not measured in both: {}", missing.join(", "))
         }
     }
 
@@ -123,23 +131,23 @@ impl Comparison<'_> {
 
     /// Returns the legend of the table, which says how many differences are hidden.
     fn legend(&self, shown: Shown) -> String {
-        let mut text = "Means; in brackets, the confidence interval of the change.".to_owned();
+        let mut text = "Means; in brackets, the confidence interval of the difference.".to_owned();
         let hidden = self.differences.len() - self.shown(shown).count();
         if hidden > 0 {
             let (differences, them) =
-                (count(hidden, "exploratory difference"), if hidden == 1 { "it" } else { "them" });
+                (count(hidden, "further difference"), if hidden == 1 { "it" } else { "them" });
             let _ = write!(text, " {differences} {} not significant; --all shows {them}.", are(hidden));
         }
         text
     }
 
     fn columns(&self) -> [&str; COLUMNS] {
-        ["series", self.axis, "", self.first, self.other, "change", "p", "verdict"]
+        ["series", self.axis, "", self.first, self.other, "difference", "p", "verdict"]
     }
 }
 
 const COLUMNS: usize = 8;
-/// The index of the column `change`.
+/// The index of the column `difference`.
 const CHANGE: usize = 5;
 /// The end of an interval above which its digits say nothing.
 const MAX_SHOWN_CHANGE: f64 = 1e4;
@@ -264,7 +272,7 @@ fn cells(difference: &Difference) -> [String; COLUMNS] {
     };
     let interval =
         interval.map(|(low, high)| format!(" ({} to {})", percent(low), percent(high))).unwrap_or_default();
-    let role = if difference.is_primary() { "" } else { ", exploratory" };
+    let role = if difference.is_primary() { "" } else { " (not gated)" };
     [
         difference.series.clone(),
         difference.x.map_or_else(|| "all".to_owned(), |x| x.to_string()),
@@ -382,11 +390,11 @@ mod tests {
             text,
             "### main → branch\n\n\
              - hub \\| 25 nodes: +50.0 % max latency, +50.0 % max latency (single runs)\n\n\
-             | series | timeout |  | main | branch | change | p | verdict |\n\
+             | series | timeout |  | main | branch | difference | p | verdict |\n\
              |---|---|---|---:|---:|---:|---:|---|\n\
              | hub \\| 25 nodes | 50 | max | 100 ms | 150 ms | +50 % (+40 to +61) | \\< 0.001 | worse |\n\
              | hub \\| 25 nodes | all | max |  |  | +50.0 % | – | single runs |\n\n\
-             Means; in brackets, the confidence interval of the change.\n"
+             Means; in brackets, the confidence interval of the difference.\n"
         );
     }
 
@@ -394,8 +402,8 @@ mod tests {
     fn the_verdict_names_what_is_worse_and_what_is_better() {
         let [worse, single] = differences();
         let with = |figure, conclusion| Difference { figure, conclusion, ..worse.clone() };
-        let verdict =
-            |differences: &[Difference]| comparison(differences, &CompareOptions::default()).verdict();
+        let question = CompareOptions { figures: vec![Metric::Max], ..CompareOptions::default() };
+        let verdict = |differences: &[Difference]| comparison(differences, &question).verdict();
         let (better, same) =
             (with(Metric::MsgsPerOp, Conclusion::Better), with(Metric::Max, Conclusion::NotSignificant));
         assert_eq!(
@@ -403,6 +411,8 @@ mod tests {
             "branch is worse than main in max (1 of 2 series), and better in msgs/op"
         );
         assert_eq!(verdict(&[better, same.clone()]), "branch is better than main in msgs/op");
+        let all = comparison(std::slice::from_ref(&same), &CompareOptions::default()).verdict();
+        assert!(all.ends_with(" in max; not measured in both: msgs/op, median"), "{all}");
         assert_eq!(verdict(&[same]), "branch does not differ significantly from main in max");
         assert!(verdict(&[single]).starts_with("undecided: too few runs"));
     }
@@ -432,14 +442,12 @@ mod tests {
         };
         let (differences, question) = ([worse, quiet], CompareOptions::default());
         let text = |shown| text(&[comparison(&differences, &question)], shown, usize::MAX);
-        assert!(!text(Shown::Relevant).contains("not significant, "), "{}", text(Shown::Relevant));
-        assert!(
-            text(Shown::Relevant).contains("1 exploratory difference is not significant; --all shows it.")
-        );
+        assert!(!text(Shown::Relevant).contains("(not gated)"), "{}", text(Shown::Relevant));
+        assert!(text(Shown::Relevant).contains("1 further difference is not significant; --all shows it."));
         // The series name gets a line of its own; with the name the row would need 107 columns.
         let all = text(Shown::All);
         assert!(all.contains("\nhub | 25 nodes\n"), "{all}");
-        assert!(all.contains("not significant, exploratory"), "{all}");
+        assert!(all.contains("not significant (not gated)"), "{all}");
     }
 
     #[test]

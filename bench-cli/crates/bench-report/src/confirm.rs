@@ -34,6 +34,27 @@ impl<'a> Confirmation<'a> {
     pub fn is_confirmed(&self) -> bool {
         !self.runs.is_empty() && self.runs_within_limits() == self.runs.len()
     }
+
+    /// Returns whether a run failed or exceeded a limit, and the machine cannot be the cause.
+    fn is_refuted(&self) -> bool {
+        let limits = self.recommended.limits;
+        limits
+            .evidence(self.runs.iter().copied())
+            .iter()
+            .any(|run| !run.is_ok() || limits.are_exceeded_by(run))
+    }
+}
+
+/// Says whether the runs confirm all recommendations.
+#[doc(hidden)]
+pub fn verdict(confirmations: &[Confirmation<'_>]) -> &'static str {
+    if confirmations.iter().all(Confirmation::is_confirmed) {
+        "confirmed"
+    } else if confirmations.iter().any(Confirmation::is_refuted) {
+        "not confirmed: some runs did not stay below their limits"
+    } else {
+        "undecided: some runs were late or have no result; --force repeats them"
+    }
 }
 
 /// Builds three rows per recommendation, one for each metric that can have a limit. The description of the
@@ -105,6 +126,24 @@ mod tests {
         let bad = [example(100, 1), with_max(100, 2, 600), failed(100, 3, Status::Crashed)];
         assert_eq!(confirmed(&bad), (1, 3, false));
         assert_eq!(confirmed(&[example(200, 1)]), (0, 0, false));
+    }
+
+    #[test]
+    fn lateness_puts_a_small_miss_in_doubt_and_no_lost_value() {
+        let fastest = &recommended()[1];
+        let said = |max, status| {
+            let late = bench_sweep::examples::late(100, 2).with(|record| {
+                record.stable_mut().max = std::time::Duration::from_millis(max);
+                record.measured.status = status;
+            });
+            let records = [example(100, 1), late];
+            verdict(&[Confirmation::new(fastest, &Series::group(&records))]).split(':').next().unwrap()
+        };
+        assert_eq!(
+            [599, 610, 700].map(|max| said(max, Status::Ok)),
+            ["confirmed", "undecided", "not confirmed"]
+        );
+        assert_eq!(said(300, Status::LostValues), "not confirmed");
     }
 
     #[test]

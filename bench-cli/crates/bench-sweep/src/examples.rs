@@ -44,6 +44,7 @@ pub fn late(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| {
         record.measured.timer_p99 = Some(Duration::from_millis(5));
         record.measured.late = Some(true);
+        record.measured.attempts = 2;
     })
 }
 

@@ -11,13 +11,13 @@ const MAX_ALARMS_PERCENT: f64 = 3.0;
 const MAX_MISSES_PERCENT: f64 = 1.0;
 const MIN_POWER_PERCENT: f64 = 92.0;
 
-fn gate(before: &[RunRecord], after: &[RunRecord]) -> Gate {
+pub fn gate(before: &[RunRecord], after: &[RunRecord]) -> Gate {
     let question = (&CompareOptions::default(), Series::challenges(&Series::group(before)));
     let [before, after] = [before, after].map(|records| GatedSweep::of_records("", records));
     regression(&before, &[after], question, Required::All).remove(0)
 }
 
-fn scaled(sweep: &[RunRecord], latency: f64, messages: f64) -> Vec<RunRecord> {
+pub fn scaled(sweep: &[RunRecord], latency: f64, messages: f64) -> Vec<RunRecord> {
     let scale = |run: &mut RunRecord| {
         run.metrics_mut().msgs_per_op = run.msgs_per_op().map(|count| count * messages);
         let stable = run.stable_mut();
@@ -31,7 +31,7 @@ fn scaled(sweep: &[RunRecord], latency: f64, messages: f64) -> Vec<RunRecord> {
 /// Returns the change that a pass claims would have shown.
 fn visible(gate: &Gate) -> Option<f64> {
     let Gate::Pass(covered) = gate else { return None };
-    let percent = covered.sentences()[0].split_once("above ")?.1.split_once(' ')?.0;
+    let percent = covered.sentences()[0].split_once("below ")?.1.split_once(' ')?.0;
     Some(percent.parse::<f64>().unwrap() / 100.0)
 }
 

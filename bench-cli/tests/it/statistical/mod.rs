@@ -5,6 +5,7 @@ mod gate;
 mod intervals;
 mod slopes;
 mod tune;
+mod twins;
 
 use std::path::PathBuf;
 use std::process::Command;

@@ -1,7 +1,8 @@
 //! Compares sweeps with a baseline, and tests the differences for significance.
 //!
 //! [`pairing`] finds the counterpart of each series. A [t test](t_test) compares each metric at each shared timeout, and
-//! over all shared timeouts at once, which is more sensitive to a slowdown that affects every timeout.
+//! over all shared timeouts at once, which is more sensitive to a slowdown that affects every timeout. Simulated runs of
+//! equal seeds are compared in pairs, unless the change has made them so unlike that pairs give the wider interval.
 //!
 //! P-values are corrected for multiple testing by Holm's method (Holm, *Scandinavian Journal of Statistics* 6
 //! (1979), 65–70). There is one primary test per series for each metric in [`CompareOptions`], over all
@@ -21,6 +22,7 @@ pub(crate) use self::pairing::Pair;
 pub use self::pairing::{Configuration, Counts, configurations, name, pairs};
 pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
+use super::lateness::lowest_if_punctual;
 use super::metric::Metric;
 use super::series::Series;
 use crate::spec::Limits;
@@ -164,6 +166,8 @@ pub(crate) struct Tested {
     /// The name of the series or configuration.
     pub place: String,
     pub test: Option<TTest>,
+    /// The largest factor by which late runs can have raised the other sweep's mean; 1 without any.
+    pub inflation: f64,
 }
 
 /// Like [`compare`], with the test of each difference.
@@ -218,13 +222,17 @@ fn compare_metric(
     let pairs = Pair::all(before, after, metric);
     let series = name(before, after);
     let tested = |x: Option<f64>, role, of: &[Pair]| {
-        let sides: [fn(&Pair) -> &Group; 2] = [|pair| &pair.before, |pair| &pair.after];
-        let runs = sides.map(|side| of.iter().map(|pair| side(pair).ys.len()).sum());
-        let means = sides.map(|side| match of {
-            [pair] => side(pair).mean(),
-            _ => geometric_mean(of.iter().map(|pair| metric.above_zero(side(pair).mean()))),
-        });
-        let relative = metric.above_zero(means[1]) / metric.above_zero(means[0]) - 1.0;
+        let twins: Option<Vec<Pair>> =
+            of.iter().map(|pair| Pair::of_twins(before, after, metric, pair.before.x)).collect();
+        let independent = TTest::new(of, metric);
+        let paired = twins.as_deref().and_then(|twins| Some((twins, TTest::paired(twins, metric)?)));
+        let (of, test) = match paired {
+            Some((twins, test)) if independent.is_none_or(|other| test.is_sharper_than(other)) => {
+                (twins, Some(test))
+            }
+            _ => (of, independent),
+        };
+        let runs = |side: fn(&Pair) -> &Group| of.iter().map(|pair| side(pair).ys.len()).sum();
         let label = x.and_then(|x| before.at(x).next()).map(|record| before.axis.label(&record.run));
         Tested {
             difference: Difference {
@@ -232,15 +240,16 @@ fn compare_metric(
                 x,
                 figure: metric,
                 role,
-                runs: runs.into(),
-                means: Some(means.into()),
-                relative,
+                runs: (runs(|pair| &pair.before), runs(|pair| &pair.after)),
+                means: Some(Pair::means(of, metric).into()),
+                relative: Pair::change(of, metric),
                 margin: None,
                 p: None,
                 conclusion: Conclusion::SingleRuns,
             },
             place: label.map_or_else(|| series.clone(), |label| format!("{series} at {label}")),
-            test: TTest::new(of, metric, relative),
+            test,
+            inflation: inflation(after, of, metric),
         }
     };
     let asked = if options.figures.contains(&metric) { Role::Primary } else { Role::Exploratory };
@@ -251,9 +260,14 @@ fn compare_metric(
     all.into_iter().chain(each).collect()
 }
 
-fn geometric_mean(values: impl ExactSizeIterator<Item = f64>) -> f64 {
-    let count = values.len() as f64;
-    (values.map(f64::ln).sum::<f64>() / count).exp()
+/// Returns the largest factor by which lateness can have raised the mean of `series` over the timeouts of `pairs`.
+fn inflation(series: &Series<'_>, pairs: &[Pair], metric: Metric) -> f64 {
+    let if_punctual = |Pair { after: Group { x, .. }, .. }: &Pair| {
+        let values = series.at(*x).filter_map(|run| lowest_if_punctual(metric, run).zip(metric.of(run)));
+        let (lowest, measured) = values.unzip();
+        Pair { before: Group { x: *x, ys: lowest }, after: Group { x: *x, ys: measured } }
+    };
+    1.0 + Pair::change(&pairs.iter().map(if_punctual).collect::<Vec<_>>(), metric)
 }
 
 /// Sets the p-values after Holm's correction, and the margins at the level to which Holm's method holds each test.

@@ -36,6 +36,7 @@ mod coverage;
 pub mod crossing;
 pub mod effects;
 pub mod fit;
+pub(crate) mod lateness;
 pub mod metric;
 mod metric_table;
 pub mod names;

@@ -197,11 +197,12 @@ impl Warning {
 
     /// Warns about each series in which a busy machine delivered messages late, inflating the latencies.
     pub fn lateness(series: &[Series<'_>]) -> Vec<Warning> {
-        series.iter().filter_map(Warning::late).collect()
+        let all: Vec<&RunRecord> = series.iter().flat_map(|one| one.records.iter().copied()).collect();
+        series.iter().filter_map(|one| Warning::late(one, &all)).collect()
     }
 
-    fn late(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
-        let late: Vec<_> = records.iter().filter(|record| record.measured.late == Some(true)).collect();
+    fn late(Series { name, records, .. }: &Series<'_>, all: &[&RunRecord]) -> Option<Warning> {
+        let late: Vec<_> = records.iter().copied().filter(|record| record.is_late()).collect();
         if late.is_empty() {
             return None;
         }
@@ -210,9 +211,10 @@ impl Warning {
         let (busy, were) = (format_hosts(&hosts), were(hosts.len().max(1)));
         let worst = late.iter().filter_map(|record| record.measured.timer_p99).max();
         let worst = worst.map(|worst| format!(" (p99 up to {:.1} ms late)", milliseconds(worst)));
+        let jobs = if super::lateness::ran_in_parallel(&late, all) { ", or lower --jobs" } else { "" };
         let text = format!(
             "{name}: in {late_runs} of {runs} {busy} {were} too busy to deliver messages in time{}, so latencies \
-             read too high; end other programs, or lower --jobs",
+             read too high; end other programs{jobs}",
             worst.unwrap_or_default()
         );
         Some(Warning { subject: Subject::Latency, text })
@@ -223,7 +225,7 @@ impl Warning {
 fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
     let mut late: BTreeMap<&str, usize> = BTreeMap::new();
     for record in records {
-        *late.entry(&record.measured.host).or_default() += usize::from(record.measured.late == Some(true));
+        *late.entry(&record.measured.host).or_default() += usize::from(record.is_late());
     }
     if late.len() == 1 {
         return Vec::new();

@@ -11,7 +11,7 @@ use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
 use crate::analysis::advice::BestConfiguration;
 use crate::analysis::{Advice, Series};
-use crate::spec::{Limits, RunSpec, SweepSpec};
+use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest
 /// latency.
@@ -20,8 +20,11 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
 pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
     let (series, csv) = (Series::group(&sweep.records), sweep.csv.display());
+    // The settings of a series leave out the one on the horizontal axis.
+    let varying = Parameter::varying(sweep.records.iter().map(|record| &record.run));
     ensure!(
-        series.iter().all(|one| one.settings == series[0].settings),
+        series.iter().all(|one| one.settings == series[0].settings)
+            && !varying.iter().any(|parameter| matches!(parameter, Parameter::Setting(_))),
         "{csv} has several combinations of settings, each with its own recommendation; confirm a sweep of one combination"
     );
     ensure!(

@@ -11,6 +11,9 @@ use crate::record::RunRecord;
 use crate::spec::names::first_names;
 use crate::spec::{Names, Parameter};
 
+/// The fewest repetitions that a command asks for.
+const MIN_RUNS: u32 = 3;
+
 /// The configurations of a baseline that a later sweep must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Required {
@@ -58,6 +61,13 @@ impl<'a> Sweeps<'a> {
         shared
     }
 
+    /// Returns the commands that give both sweeps at least `runs` repetitions, and the shorter one twice as many as it
+    /// has. More runs of one sweep alone leave the other's noise, and have no twins.
+    pub fn with_runs(&self, runs: u32) -> Vec<super::Command> {
+        let runs = runs.max(MIN_RUNS).max(2 * self.before.repetitions().min(self.after.repetitions()));
+        [self.after, self.before].into_iter().filter_map(|sweep| sweep.with_runs(runs)).collect()
+    }
+
     fn doubt_absent(&self, absent: &[Configuration<'_>], checks: &mut Checks) {
         if !absent.is_empty() {
             let (after, before, names) = (&self.after.name, &self.before.name, named(absent));
@@ -100,7 +110,7 @@ impl<'a> Sweeps<'a> {
         if configuration.fails_anew() {
             checks.failures.push(sentence);
         } else if after.failed * before.ok > before.failed * after.ok {
-            checks.doubt(format!("{sentence}, which may be chance"), self.after.with_more_runs());
+            checks.doubt(format!("{sentence}, which may be chance"), self.with_runs(0));
         }
     }
 
@@ -133,7 +143,10 @@ impl<'a> Sweeps<'a> {
                 "single runs show no noise, and repetitions of {} are missing in {within}",
                 count(single, "configuration")
             );
-            checks.doubt(missing, sweeps.iter().filter_map(|sweep| sweep.with_more_runs()));
+            checks.doubt(
+                missing,
+                sweeps.iter().filter_map(|sweep| sweep.with_runs(MIN_RUNS.max(2 * sweep.repetitions()))),
+            );
         }
     }
 }

@@ -32,16 +32,24 @@ pub fn regression(
         sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
         check_limits(sweeps, limits, &mut checks);
         let visible = check_values(sweeps, &tests, options, &mut checks);
-        let labels: Vec<&str> = options.figures.iter().map(|metric| metric.label()).collect();
         let covered = format!(
-            "no regression; one above {:.0} % would have shown ({}, in the mean of each series; {})",
+            "{} no worse ({}). Changes below {:.0} % can go unnoticed.",
+            subject(&options.figures),
+            count(shared.len(), "configuration"),
             (100.0 * visible - 1e-9).ceil(),
-            labels.join(", "),
-            count(shared.len(), "configuration")
         );
         checks.close(vec![covered + &ungated(&tests, options)])
     };
     sweeps.iter().zip(tests(options, &first.series[0], &later)).map(gate).collect()
+}
+
+/// Names the gated metrics, with the verb.
+fn subject(metrics: &[Metric]) -> String {
+    match metrics {
+        _ if metrics == CompareOptions::default().figures => "messages and latency are".to_owned(),
+        [only] => format!("{} is", only.noun()),
+        _ => metrics.iter().map(|metric| metric.noun()).collect::<Vec<_>>().join(" and ") + " are",
+    }
 }
 
 /// Names the usual metrics that are worse, but that the baseline's limits keep out of the gate.
@@ -56,7 +64,7 @@ fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
     if worse.is_empty() {
         return String::new();
     }
-    format!("; worse, but not gated, since the baseline has no limit on it: {}", worse.join(", "))
+    format!(" Worse, but not gated, since the baseline has no limit on it: {}.", worse.join(", "))
 }
 
 /// Fails each configuration that went from `pass` to `fail`, whatever the others did.
@@ -81,7 +89,8 @@ fn check_values(sweeps: &Sweeps<'_>, tests: &[Tested], options: &CompareOptions,
     // A user who tolerates large changes does not need runs that exclude a doubling.
     let intolerable = f64::max(1.0, 2.0 * options.threshold);
     let mut visible = options.threshold;
-    for Tested { difference, place, test } in tests {
+    let (mut noisy, mut runs) = (None, 0);
+    for Tested { difference, place, test, inflation } in tests {
         let Some(test) = test.filter(|_| options.figures.contains(&difference.figure)) else { continue };
         let step = difference
             .means
@@ -91,27 +100,34 @@ fn check_values(sweeps: &Sweeps<'_>, tests: &[Tested], options: &CompareOptions,
         let (metric, percent) = (difference.figure.noun(), 100.0 * difference.relative);
         // The mean of a series can hide one configuration. That counts if it is nearer to a doubling than to no change.
         let counts = difference.is_primary() || may_have_doubled && is_nearer_to(intolerable, difference);
+        if !is_rounding {
+            // More runs can bring up a configuration that does not count yet.
+            runs = runs.max(test.runs_to_decide(intolerable));
+        }
         if !counts {
             continue;
         }
         if difference.is_regression() {
-            checks.failures.push(format!("{place} is worse: {percent:+.1} % {metric}"));
+            let worse = format!("{place} is worse: {percent:+.1} % {metric}");
+            if (1.0 + difference.relative) / inflation - 1.0 > options.threshold {
+                checks.failures.push(worse);
+            } else {
+                checks.doubt(format!("{worse}, which its late runs can explain"), sweeps.after.repeated());
+            }
         } else if may_have_doubled {
             let bound = 100.0 * intolerable;
-            let missing = format!(
-                "too few runs to exclude {bound:+.0} % {metric} of {place} (measured: {percent:+.0} %)"
-            );
-            let is_baseline_shorter = difference.runs.0 < difference.runs.1;
-            checks.doubt(
-                missing,
-                if is_baseline_shorter { sweeps.before } else { sweeps.after }.with_more_runs(),
-            );
+            noisy.get_or_insert(format!(
+                "the runs of {place} are so noisy that {bound:+.0} % {metric} could go unnoticed (measured: {percent:+.0} %)"
+            ));
         } else {
             checks.passed += 1;
             if !is_rounding {
                 visible = visible.max(test.detectable(options.threshold).min(intolerable));
             }
         }
+    }
+    if let Some(missing) = noisy {
+        checks.doubt(missing, sweeps.with_runs(runs));
     }
     visible
 }

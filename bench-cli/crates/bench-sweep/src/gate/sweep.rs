@@ -173,12 +173,16 @@ impl<'a> GatedSweep<'a> {
         Some(self.command(&self.plan()?))
     }
 
-    /// Returns the command that at least doubles the repetitions.
-    pub(super) fn with_more_runs(&self) -> Option<Command> {
-        const MIN_REPETITIONS: u32 = 3;
-        let mut plan = self.plan()?;
-        plan.grid.repetitions = plan.grid.repetitions.saturating_mul(2).max(MIN_REPETITIONS);
+    /// Returns the command that extends the sweep to `runs` repetitions, unless it has as many.
+    pub(super) fn with_runs(&self, runs: u32) -> Option<Command> {
+        let mut plan = self.plan().filter(|plan| plan.grid.repetitions < runs)?;
+        plan.grid.repetitions = runs;
         Some(self.command(&plan))
+    }
+
+    /// Returns the number of runs of the configuration that is planned to have most.
+    pub(super) fn repetitions(&self) -> u32 {
+        self.plan().map_or(0, |plan| plan.grid.repetitions)
     }
 
     /// Returns the command that adds the values which `runs` of another sweep have for `parameters`, with at least

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::{ClockKind, EngineKind};
 use node::StrategyKind;
 use proptest::prelude::*;
 
@@ -19,6 +19,7 @@ fn sweep(folder: &str, repetitions: u32, factor: impl Fn(u64, u32) -> f64) -> St
     let timeouts = TIMEOUTS.map(Duration::from_millis);
     let mut spec = SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &timeouts);
     spec.grid.repetitions = repetitions;
+    spec.seed = folder.bytes().map(u64::from).sum();
     let record = |run: crate::spec::RunSpec| {
         let (timeout, repetition) = (run.batch_timeout_ms().unwrap(), run.repetition);
         RunRecord { run, ..example(timeout, repetition) }.with(|record| {
@@ -111,7 +112,7 @@ fn a_pass_names_what_is_worse_but_not_gated() {
     let gate = regression(&before, &[after], (&options, &[]), Required::All).remove(0);
     assert_says(
         &gate,
-        "pass: no regression;…worse, but not gated, since the baseline has no limit on it: median, max",
+        "pass: msgs/op is no worse…Worse, but not gated, since the baseline has no limit on it: median, max",
     );
 }
 
@@ -119,10 +120,10 @@ fn a_pass_names_what_is_worse_but_not_gated() {
 fn a_pass_says_what_it_could_have_seen() {
     assert_says(
         &compared(&steady("old"), &steady("new")),
-        "pass: no regression; one above 3 % would have shown",
+        "pass: messages and latency are no worse (3 configurations). Changes below 3 % can go unnoticed.",
     );
     let noisy = |folder| sweep(folder, 3, |_, repetition| 0.9 + 0.05 * f64::from(repetition));
-    assert_says(&compared(&noisy("old"), &noisy("new")), "pass: no regression; one above 15 % would");
+    assert_says(&compared(&noisy("old"), &noisy("new")), "pass: …below 15 % can");
     assert_says(&compared(&steady("old"), &sweep("new", 3, |_, _| 0.5)), "pass");
     assert_says(
         &compared(&steady("old"), &sweep("new", 3, |_, _| 1.05)),
@@ -209,8 +210,51 @@ fn too_few_runs_ask_for_more() {
     assert_says(&compared(&steady("old"), &single("new", 1.0)), "undecided: single runs");
     assert_says(&on_a_par(&steady("old"), &single("new", 1.0)), "undecided: single runs");
     assert_says(&held_to(&single("new", 1.0), "unmet"), "pass");
-    let wild = |folder| sweep(folder, 2, |_, repetition| f64::from(repetition).powi(2));
-    assert_says(&compared(&wild("old"), &wild("new")), "undecided: too few runs to exclude +100 %…--runs 4");
+}
+
+/// Scatters by a factor of 9, as with partitions.
+fn wild(folder: &str, runs: u32, factor: f64) -> StoredSweep {
+    sweep(folder, runs, |_, repetition| factor * f64::from(1 + repetition % 3).powi(2))
+}
+
+#[test]
+fn the_commands_for_noisy_runs_decide_in_one_step() {
+    let gate = compared(&wild("old", 3, 1.0), &wild("new", 3, 1.0));
+    assert_says(&gate, "undecided: the runs of hub are so noisy that +100 % median…--out new…--out old");
+    let Gate::Undecided(Doubt { commands, .. }) = gate else { unreachable!() };
+    let runs = |command: &Command| command.text.rsplit(' ').next().unwrap().parse().unwrap();
+    for (factor, answer) in [(1.0, "pass"), (1.5, "fail"), (2.0, "fail")] {
+        assert_says(
+            &compared(&wild("old", runs(&commands[1]), 1.0), &wild("new", runs(&commands[0]), factor)),
+            answer,
+        );
+    }
+}
+
+#[test]
+fn simulated_runs_of_equal_seeds_are_compared_in_pairs() {
+    // The seed follows from the folder's name.
+    assert_says(&compared(&wild("a", 3, 1.0), &wild("a", 3, 1.0)), "pass: …below 3 %");
+    assert_says(&compared(&wild("a", 3, 1.0), &wild("a", 7, 1.0)), "pass");
+    assert_says(&compared(&wild("a", 3, 1.0), &wild("a", 3, 1.1)), "fail");
+    let mut real = wild("a", 3, 1.0);
+    real.records.iter_mut().for_each(|run| run.measured.clock = Some(ClockKind::Real));
+    assert_says(&compared(&real, &real), "undecided");
+}
+
+#[test]
+fn lateness_puts_in_doubt_only_a_regression_that_it_can_explain() {
+    let late = |factor| {
+        let mut late = sweep("new", 3, move |_, _| factor);
+        for run in &mut late.records {
+            (run.measured.late, run.measured.timer_p99) = (Some(true), Some(Duration::from_millis(10)));
+        }
+        late
+    };
+    assert_says(&compared(&steady("old"), &late(1.0)), "pass");
+    assert_says(&compared(&steady("old"), &late(1.05)), "undecided: hub is worse…late runs…--force");
+    assert_says(&compared(&steady("old"), &late(1.3)), "fail");
+    assert_says(&compared(&steady("old"), &ended(late(1.0), 200, &[1], Status::LostValues)), "fail");
 }
 
 #[test]

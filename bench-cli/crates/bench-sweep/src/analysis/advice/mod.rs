@@ -103,7 +103,7 @@ mod tests {
 
     use super::next_sweep::between;
     use super::*;
-    use crate::examples::{example, late, with_max};
+    use crate::examples::{example, with_max};
     use crate::record::{RunRecord, Status};
 
     /// Returns three runs per timeout, with about 2 % noise.
@@ -174,29 +174,6 @@ mod tests {
         assert_eq!(verdicts(&advice(&records)), [(100, Verdict::Pass), (200, Verdict::Fail)]);
         let single: Vec<RunRecord> = records.iter().step_by(3).cloned().collect();
         assert!(verdicts(&advice(&single)).iter().all(|(_, verdict)| *verdict == Verdict::Unclear));
-    }
-
-    #[test]
-    fn runs_that_a_busy_machine_disturbed_prove_nothing() {
-        let mut records = records(&[100, 200]);
-        let disturb = |record: &mut RunRecord| record.measured.late = Some(true);
-        records[0].stable_mut().max = Duration::from_secs(5);
-        records[3].measured.status = Status::Crashed;
-        disturb(&mut records[0]);
-        disturb(&mut records[3]);
-        assert_eq!(verdicts(&advice(&records)), [(100, Verdict::Pass), (200, Verdict::Pass)]);
-        disturb(&mut records[4]);
-        assert_eq!(verdicts(&advice(&records))[1], (200, Verdict::Unclear), "one run is left");
-        let slow = |max| {
-            [1, 2, 3].map(|repetition| {
-                late(700, repetition).with(|one| {
-                    one.stable_mut().p50 = Duration::from_millis(200);
-                    one.stable_mut().max = max;
-                })
-            })
-        };
-        let of_all = |ms| verdicts(&advice(&slow(Duration::from_millis(ms))))[0].1;
-        assert_eq!([650, 800].map(of_all), [Verdict::Unclear, Verdict::Fail], "3d: 600 ms; 5 ms late");
     }
 
     #[test]

@@ -14,14 +14,11 @@
 //! Likewise, a timeout reliably misses the limits if a lower prediction bound reaches its limit. A timeout
 //! also fails if any run failed or every run reached a limit, since more runs would not help.
 //!
-//! A busy machine delivers messages late, which inflates latencies. Such late runs are ignored, with two
-//! exceptions: all late runs at a timeout meet the limits anyway, or all runs miss the limits by more than
-//! the lateness explains. A timeout with only one run never passes.
+//! Only the [evidence](Limits::evidence) counts, which leaves out misses that a busy machine can explain. A timeout
+//! never passes with only one such run, or if a run lacks a limited metric or says nothing about the node.
 //!
 //! The bounds assume roughly normal noise, which is false for a metric with rare outliers. So a timeout never
 //! passes if any run reached a limit, and always passes with [`PROOF`] runs that are all below the limits.
-
-use std::time::Duration;
 
 use bench_harness::named;
 
@@ -128,59 +125,47 @@ const MIN_UNPOOLED_RUNS: usize = 10;
 /// at most 1 in 20.
 pub const PROOF: usize = 19;
 
-/// Returns whether a run counts towards a verdict. Runs in which a busy machine delivered messages late do
-/// not.
+/// Returns whether a run counts towards a verdict whatever the limits are. A run in which a busy machine delivered
+/// messages late may be left out, unless it failed.
 pub fn is_evidence(record: &RunRecord) -> bool {
-    record.measured.late != Some(true)
-}
-
-/// Returns whether a run exceeds a limit even after allowing for late message delivery.
-fn misses_despite_lateness(limits: &Limits, record: &RunRecord) -> bool {
-    /// An upper bound on the number of hops that a value needs to reach every node.
-    const MAX_HOPS: u32 = 20;
-    let slack = match record.measured.timer_p99 {
-        _ if is_evidence(record) => Duration::ZERO,
-        Some(late) => late * MAX_HOPS,
-        None => Duration::MAX,
-    };
-    let later = |limit: Option<Duration>| limit.map(|limit| limit.saturating_add(slack));
-    Limits { median: later(limits.median), max: later(limits.max), ..*limits }.are_exceeded_by(record)
+    record.is_result() && !(record.is_ok() && record.is_late())
 }
 
 /// Assesses each value on the horizontal axis of a series.
 pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
-    let evidence = series.records.chunk_by(|a, b| series.x(a) == series.x(b)).flat_map(|here| {
-        let all = here.iter().all(|record| is_evidence(record) || limits.are_met_by(record))
-            || here.iter().all(|record| misses_despite_lateness(limits, record));
-        here.iter().copied().filter(move |record| all || is_evidence(record))
+    // A timeout without evidence still shows what was measured.
+    let predictors = series.records.chunk_by(|a, b| series.x(a) == series.x(b)).flat_map(|here| {
+        let evidence = limits.evidence(here.iter().copied());
+        if evidence.is_empty() { here.to_vec() } else { evidence }
     });
-    let evidence = Series { records: evidence.collect(), ..series.clone() };
-    let samples = Metric::ALL.map(|metric| Groups::of(&evidence.values(metric)));
+    let predictors = Series { records: predictors.collect(), ..series.clone() };
+    let samples = Metric::ALL.map(|metric| Groups::of(&predictors.values(metric)));
     let tails = limits.bounds().len().max(2) as f64;
-    series
-        .by_x()
-        .into_iter()
-        .map(|point| {
-            let timeout = point.x;
-            let metrics = Metric::ALL.map(|metric| {
-                let nearby = samples[metric as usize].around(timeout);
-                predict(&nearby, timeout, (1.0 - CONFIDENCE) / tails, metric.resolution())
-            });
-            let here: Vec<&RunRecord> = evidence.at(timeout).collect();
-            let exceeding = here.iter().filter(|record| limits.are_exceeded_by(record)).count();
-            let verdict = match verdict(&metrics, limits) {
-                _ if here.is_empty() => Verdict::Unclear,
-                _ if here.iter().any(|record| !record.is_ok()) || exceeding == here.len() => Verdict::Fail,
-                _ if here.len() >= PROOF && here.iter().all(|record| limits.are_met_by(record)) => {
-                    Verdict::Pass
-                }
-                Verdict::Pass if exceeding > 0 || here.len() == 1 => Verdict::Unclear,
-                from_bounds => from_bounds,
-            };
-            let Point { x, label, runs, .. } = point;
-            Assessed { series: series.name.clone(), x, label, runs, verdict, figures: metrics }
-        })
-        .collect()
+    let assessed = |Point { x, label, runs, .. }| {
+        let figures = Metric::ALL.map(|metric| {
+            predict(&samples[metric as usize].around(x), x, (1.0 - CONFIDENCE) / tails, metric.resolution())
+        });
+        let verdict = verdict(&series.at(x).collect::<Vec<_>>(), &figures, limits);
+        Assessed { series: series.name.clone(), x, label, runs, verdict, figures }
+    };
+    series.by_x().into_iter().map(assessed).collect()
+}
+
+/// Judges the `runs` of one configuration.
+fn verdict(runs: &[&RunRecord], predicted: &[Option<Predicted>], limits: &Limits) -> Verdict {
+    let evidence = limits.evidence(runs.iter().copied());
+    let has_failed =
+        evidence.iter().any(|run| !run.is_ok()) || evidence.iter().all(|run| limits.are_exceeded_by(run));
+    let can_pass = evidence.len() > 1
+        && evidence.iter().all(|run| limits.are_met_by(run))
+        && runs.iter().all(|run| run.is_result());
+    match verdict_of_bounds(predicted, limits) {
+        _ if evidence.is_empty() => Verdict::Unclear,
+        _ if has_failed => Verdict::Fail,
+        _ if can_pass && evidence.len() >= PROOF => Verdict::Pass,
+        Verdict::Pass if !can_pass => Verdict::Unclear,
+        of_bounds => of_bounds,
+    }
 }
 
 /// Computes the prediction interval at `timeout` from the runs at that timeout and its neighbours.
@@ -199,7 +184,7 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
     Some(Predicted { mean, margin })
 }
 
-fn verdict(metrics: &[Option<Predicted>], limits: &Limits) -> Verdict {
+fn verdict_of_bounds(metrics: &[Option<Predicted>], limits: &Limits) -> Verdict {
     let limit_verdict = |(metric, limit): (Metric, f64)| match metrics[metric as usize] {
         None => Verdict::Unclear,
         Some(Predicted { mean, margin: None }) if mean >= limit => Verdict::Fail,
@@ -209,4 +194,32 @@ fn verdict(metrics: &[Option<Predicted>], limits: &Limits) -> Verdict {
         Some(_) => Verdict::Unclear,
     };
     limits.bounds().into_iter().map(limit_verdict).max().unwrap_or(Verdict::Pass)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::{example, with_max};
+    use crate::record::Status;
+
+    fn verdict_with(max_ms: u64, runs: u32, change: fn(&mut RunRecord)) -> Verdict {
+        let mut records: Vec<RunRecord> = (1..=runs).map(|run| with_max(100, run, max_ms)).collect();
+        records.push(example(100, runs + 1).with(change));
+        assess(&Series::group(&records)[0], &Limits::CHALLENGES[0])[0].verdict
+    }
+
+    #[test]
+    fn a_run_that_says_nothing_about_the_node_neither_fails_nor_passes() {
+        let killed = |record: &mut RunRecord| record.measured.status = Status::RunnerFailed;
+        assert_eq!([0, 3, 20].map(|runs| verdict_with(301, runs, killed)), [Verdict::Unclear; 3]);
+        assert_eq!(verdict_with(700, 3, killed), Verdict::Fail);
+    }
+
+    #[test]
+    fn a_missing_metric_is_never_a_pass() {
+        let blank = |record: &mut RunRecord| record.metrics_mut().msgs_per_op = None;
+        assert_eq!([0, 3, 20].map(|runs| verdict_with(301, runs, blank)), [Verdict::Unclear; 3]);
+        assert_eq!(verdict_with(700, 3, |record| record.metrics_mut().stable = None), Verdict::Fail);
+        assert_eq!(verdict_with(301, 3, |_| ()), Verdict::Pass);
+    }
 }

@@ -4,6 +4,10 @@
 //! with a series that differs only in strategy or node, or only in settings, provided that the match is unique. This
 //! allows comparing two nodes, or one node on two networks.
 
+use std::collections::HashMap;
+
+use bench_test::options::engine::ClockKind;
+
 use super::SIGNIFICANCE;
 use crate::analysis::metric::Metric;
 use crate::analysis::series::Series;
@@ -123,5 +127,37 @@ impl Pair {
             Some(Pair { before: before.clone(), after: after.clone() })
         };
         before.as_slice().iter().filter_map(pair).collect()
+    }
+
+    /// Collects the *twins* at `x`, in the same order on both sides: simulated runs with equal seeds, which meet the
+    /// same operations and faults. Returns `None` if there are none.
+    pub fn of_twins(before: &Series<'_>, after: &Series<'_>, metric: Metric, x: f64) -> Option<Pair> {
+        let keyed = |run: &RunRecord| {
+            let is_simulated = run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
+            Some(((run.run.seed.filter(|_| is_simulated)?, run.run.repetition), metric.of(run)?))
+        };
+        let mut later: HashMap<_, _> = after.at(x).filter_map(keyed).collect();
+        let twins = before.at(x).filter_map(keyed).filter_map(|(key, y)| Some((y, later.remove(&key)?)));
+        let (before, after): (Vec<f64>, Vec<f64>) = twins.unzip();
+        (!before.is_empty())
+            .then_some(Pair { before: Group { x, ys: before }, after: Group { x, ys: after } })
+    }
+
+    /// Returns the means of both sides; over several timeouts, the geometric means of the means.
+    pub fn means(pairs: &[Pair], metric: Metric) -> [f64; 2] {
+        let sides: [fn(&Pair) -> &Group; 2] = [|pair| &pair.before, |pair| &pair.after];
+        sides.map(|side| match pairs {
+            [pair] => side(pair).mean(),
+            _ => {
+                let logarithms = pairs.iter().map(|pair| metric.above_zero(side(pair).mean()).ln());
+                (logarithms.sum::<f64>() / pairs.len() as f64).exp()
+            }
+        })
+    }
+
+    /// Returns the change of the means, as a fraction of the first.
+    pub fn change(pairs: &[Pair], metric: Metric) -> f64 {
+        let [before, after] = Pair::means(pairs, metric).map(|mean| metric.above_zero(mean));
+        after / before - 1.0
     }
 }

@@ -27,8 +27,16 @@ fn tested(p: f64) -> Tested {
     };
     let change = 0.1_f64.ln_1p();
     let error = change / t_quantile(1.0 - p / 2.0, 4.0);
-    let test = TTest { change, error, degrees_of_freedom: 4.0, level: SIGNIFICANCE, resolution: 1.0 };
-    Tested { difference, place: String::new(), test: Some(test) }
+    let test = TTest {
+        change,
+        error,
+        degrees_of_freedom: 4.0,
+        error_of_one_run: error * 3_f64.sqrt(),
+        degrees_per_run: 2.0,
+        level: SIGNIFICANCE,
+        resolution: 1.0,
+    };
+    Tested { difference, place: String::new(), test: Some(test), inflation: 1.0 }
 }
 
 /// R: `t.test(after, before, var.equal = TRUE)`. A small change has nearly the same test as its logarithm.
@@ -36,9 +44,19 @@ fn tested(p: f64) -> Tested {
 fn the_test_of_one_timeout_is_students() {
     let before = Group { x: 1.0, ys: vec![812.0, 830.0, 799.0, 805.0, 820.0] };
     let after = Group { x: 1.0, ys: vec![893.0, 911.0, 902.0, 880.0, 915.0] };
-    let test = TTest::new(&[Pair { before, after }], Metric::Max, 87.0 / 813.2).unwrap();
+    let test = TTest::new(&[Pair { before, after }], Metric::Max).unwrap();
     assert_eq!(test.degrees_of_freedom, 8.0);
     assert!((test.change / test.error / (87.0 / 69.94_f64.sqrt()) - 1.0).abs() < 0.005, "{test:?}");
+}
+
+/// Python: `stdev(a / mean(after) - b / mean(before) for a, b in zip(after, before)) / sqrt(4)`
+#[test]
+fn the_test_of_twins_is_the_paired_one() {
+    let before = Group { x: 1.0, ys: vec![660.0, 3994.0, 5381.0, 1200.0] };
+    let after = Group { x: 1.0, ys: vec![700.0, 4300.0, 6000.0, 1290.0] };
+    let test = TTest::paired(&[Pair { before, after }], Metric::Max).unwrap();
+    assert_eq!(test.degrees_of_freedom, 3.0);
+    assert!((test.error - 0.012846).abs() < 1e-6, "{test:?}");
 }
 
 /// R: `p.adjust(c(0.01, 0.02, 0.03, 0.04, 0.005), "holm")`

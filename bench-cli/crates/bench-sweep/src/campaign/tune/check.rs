@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
-use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
+use crate::analysis::advice::{Assessed, PROOF, Verdict};
 use crate::analysis::{Advice, Metric, Series, Warning};
 use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
@@ -73,15 +73,14 @@ impl Tuner<'_> {
         }
         let assessed = assess(&ended.records, limits);
         let assessed = assessed.map(|one| named_as_searched(one, self.race.records(), &ended.records[0]));
-        let is_proof = is_proof(&self.spec.limits, &ended.records);
         let missed = self.missed_by(&ended.records);
-        let is_undecided = is_cut && keep(&ended.records);
+        let is_undecided = is_cut && (ended.records.is_empty() || keep(&ended.records));
         self.race.checked += ended.records.len();
         self.checks.push(ended.records);
         let Some(assessed) = assessed else {
             return Ok(if is_undecided { Check::Unfinished } else { Check::Refuted });
         };
-        if assessed.verdict == Verdict::Pass || is_proof {
+        if assessed.verdict == Verdict::Pass {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             return Ok(Check::Confirmed(Box::new(Recommendation { configuration: assessed, sweep })));
         }
@@ -103,7 +102,7 @@ impl Tuner<'_> {
             let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
             self.spec.limits.bounds().into_iter().map(ratio).fold(failed, f64::max)
         };
-        records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
+        records.iter().filter(|record| record.is_result()).map(over).fold(0.0, f64::max)
     }
 
     /// Returns the first `check-N` folder that is unused or already holds this check.
@@ -138,14 +137,10 @@ impl Tuner<'_> {
     }
 }
 
-/// Returns whether every undisturbed run met the limits.
+/// Returns whether there is evidence, and all of it meets the limits.
 fn are_within(limits: &Limits, records: &[RunRecord]) -> bool {
-    records.iter().all(|record| !is_evidence(record) || limits.are_met_by(record))
-}
-
-/// Returns whether so many runs met the limits that their scatter does not matter.
-fn is_proof(limits: &Limits, records: &[RunRecord]) -> bool {
-    records.iter().filter(|record| is_evidence(record)).count() >= PROOF && are_within(limits, records)
+    let evidence = limits.evidence(records);
+    !evidence.is_empty() && evidence.iter().all(|record| limits.are_met_by(record))
 }
 
 /// Assesses whether a configuration meets the limits. Only the runs of its check count: those of the search made it
@@ -183,7 +178,7 @@ pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -
     let read = |folder: String| {
         let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
         let configuration = named_as_searched(assess(&checked, limits)?, searched.iter(), &checked[0]);
-        let is_confirmed = configuration.verdict == Verdict::Pass || is_proof(&limits, &checked);
+        let is_confirmed = configuration.verdict == Verdict::Pass;
         Some(StoredCheck { folder, configuration, is_confirmed })
     };
     folders.filter_map(read).collect()

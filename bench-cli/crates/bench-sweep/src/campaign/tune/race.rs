@@ -34,7 +34,7 @@ use std::collections::hash_map::Entry;
 use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
-use crate::analysis::advice::{Assessed, Verdict, is_evidence};
+use crate::analysis::advice::{Assessed, Verdict};
 use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
@@ -55,13 +55,6 @@ pub(super) struct Candidate {
     pub assessed: Option<Assessed>,
     /// Whether this candidate, or one very close to it, failed a check.
     pub is_refuted: bool,
-}
-
-impl Candidate {
-    /// Returns the runs that a busy machine did not disturb.
-    fn evidence(&self) -> impl Iterator<Item = &RunRecord> {
-        self.records.iter().filter(|record| is_evidence(record))
-    }
 }
 
 /// The next round of a race.
@@ -153,18 +146,19 @@ impl Race {
         for (index, assessed) in self.assess() {
             self.candidates[index].assessed = Some(assessed);
         }
-        let value = |(index, one): (usize, &Candidate)| {
-            let metrics = one.evidence().filter_map(|record| self.metric.of(record));
+        let value = |index: usize| {
+            let metrics = self.evidence(index).into_iter().filter_map(|record| self.metric.of(record));
             metrics.map(|metric| (index as f64, metric)).collect::<Vec<_>>()
         };
-        let groups = Groups::of(&self.candidates.iter().enumerate().flat_map(value).collect::<Vec<_>>());
+        let groups = Groups::of(&(0..self.candidates.len()).flat_map(value).collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         self.noise = groups.relative_noise().map(|relative| RunScatter { relative, degrees_of_freedom });
     }
 
     /// Assesses every candidate that has runs. Returns each assessment with its candidate's index.
     fn assess(&self) -> Vec<(usize, Assessed)> {
-        let records: Vec<RunRecord> = self.records().cloned().collect();
+        // Further runs take the place of one that says nothing about the node.
+        let records: Vec<RunRecord> = self.records().filter(|record| record.is_result()).cloned().collect();
         let mut all = Vec::new();
         for series in Series::group(&records) {
             for assessed in Advice::on(std::slice::from_ref(&series), self.limits).assessed {
@@ -183,6 +177,11 @@ impl Race {
         self.candidates.iter().flat_map(|one| &one.records)
     }
 
+    /// Returns the runs by which a candidate is held to the limits.
+    fn evidence(&self, index: usize) -> Vec<&RunRecord> {
+        self.limits.evidence(&self.candidates[index].records)
+    }
+
     /// Returns a candidate's mean value of the metric that the search minimises.
     fn mean(&self, index: usize) -> Option<f64> {
         Some(self.candidates[index].assessed.as_ref()?.predicted(self.metric)?.mean)
@@ -198,7 +197,7 @@ impl Race {
         let one = &self.candidates[index];
         one.is_refuted
             || one.assessed.as_ref().is_some_and(|assessed| assessed.verdict == Verdict::Fail)
-            || one.evidence().any(|record| !self.limits.are_met_by(record))
+            || self.evidence(index).iter().any(|record| !self.limits.are_met_by(record))
     }
 
     /// Returns whether a candidate reliably meets the limits. This takes at least two runs of its own.

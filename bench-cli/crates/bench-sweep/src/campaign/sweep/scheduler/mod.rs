@@ -15,13 +15,13 @@ use std::{fs, io};
 use anyhow::{Context as _, bail};
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_test::parallel::cores;
-use bench_test::runner::lateness::is_late;
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
 
 use self::jobs::affordable;
 pub use self::jobs::{Jobs, Pace};
 use super::Event;
+use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
 use crate::preflight::machine;
 use crate::record::{Outcome, Status};
@@ -234,11 +234,11 @@ impl<E: Execute> Scheduler<'_, E> {
         {
             bail!("{} has no space left; free some", job.directory.display());
         }
-        let is_late = finished.timer_p99.is_some_and(|late| is_late(late, job.run.settings.latency.mean));
+        let is_late = finished.timer_p99.is_some_and(|p99| is_late(&job.run, p99));
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
-        // Parallel runs may have delayed this one, so retry it once with less parallelism.
-        let was_disturbed =
-            attempts == 1 && self.limit() > NonZeroUsize::MIN && (is_late || finished.is_slow_start);
+        // Parallel runs may have delayed this one, so retry it once with less parallelism. Lateness excuses no failure.
+        let was_delayed = is_late && status == Status::Ok || finished.is_slow_start;
+        let was_disturbed = attempts == 1 && self.limit() > NonZeroUsize::MIN && was_delayed;
         if was_disturbed || (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
             log::warn!("run {} starts again after attempt {attempts}: {reason}", job.name);
             self.again.push_back(started.index);

@@ -58,7 +58,11 @@ impl Execute for Mock {
             let mut running = self.running.lock().unwrap();
             let late = Duration::from_millis(if running.0 > 2 || ms == 89 { 50 } else { 0 });
             running.0 -= 1;
-            let outcome = Outcome::failed(Status::Invalid, "in time or not");
+            let metrics = crate::examples::example(ms, 1).measured.figures.unwrap();
+            let outcome = match ms {
+                79 => Outcome::failed(Status::LostValues, "in time or not"),
+                _ => Outcome::of(metrics, Duration::MAX, || None),
+            };
             return Ok(EngineResult { timer_p99: Some(late), ..outcome.into() });
         }
         let ended = tokio::select! {
@@ -207,6 +211,9 @@ async fn runs_that_others_may_have_disturbed_are_repeated_once_after_all_with_a_
     // A late run is not retried if it ran alone.
     let alone = bench(&[89], 1, Log::default()).await.log;
     assert_eq!((alone.late, alone.attempts), (1, vec![1]));
+    // Nor is one that lost values.
+    let failed = bench_with(&[79; 8], eight, Log::default()).await.log;
+    assert!(failed.late > 0 && failed.attempts == [1; 8], "{:?}", failed.lines);
 }
 
 #[test]

@@ -32,8 +32,7 @@ const MAX_NEW: usize = 2;
 impl Race {
     /// Chooses the next round, given that the budget allows `left` more runs.
     pub(super) fn next_frugal(&self, left: usize) -> Next {
-        let unmeasured =
-            |index: usize| self.candidates[index].evidence().next().is_none() && !self.is_out(index);
+        let unmeasured = |index: usize| self.evidence(index).is_empty() && !self.is_out(index);
         let is_disturbed = |index| unmeasured(index) && (1..STEP).contains(&self.runs(index));
         if let Some(&index) = self.ranked(is_disturbed).first() {
             return self.repeat(index);
@@ -102,7 +101,11 @@ impl Race {
         for (index, one) in self.candidates.iter().enumerate() {
             let own = one.assessed.as_ref().and_then(|assessed| assessed.predicted(metric));
             if own.is_some_and(|own| (mean / 1.5..=mean * 1.5).contains(&own.mean)) {
-                points.extend(one.evidence().filter_map(|record| Some((index as f64, metric.of(record)?))));
+                points.extend(
+                    self.evidence(index)
+                        .into_iter()
+                        .filter_map(|record| Some((index as f64, metric.of(record)?))),
+                );
             }
         }
         let groups = Groups::of(&points);
