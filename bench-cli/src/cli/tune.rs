@@ -17,7 +17,9 @@ use bench_sweep::analysis::advice::{Assessed, PROOF, describe};
 use bench_sweep::analysis::{Advice, Metric, Series, Warning};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, StoredSweep};
 use bench_sweep::campaign::tune;
-use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, TuneResult, TuneSpec};
+use bench_sweep::campaign::tune::{
+    Budget, Edge, Ending, Recommendation, Scenario, Searches, TuneResult, TuneSpec,
+};
 use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::description::Build;
@@ -73,7 +75,8 @@ use super::usage::one_of;
       --param period=50ms,500ms --node-args '{k} {period_ms}'
 
 A configuration has one value for each parameter. tune chooses among the listed values. Of numbers and durations, it \
-also tries values between them.
+also tries values between them. Settings other than the topology are not chosen: each combination of them gets its own \
+search and answer.
 
 First, it runs a coarse grid once. It drops configurations that miss a limit or are significantly worse than the best, \
 repeats the others, and tries values around the best. The search ends with one configuration that meets the limits with \
@@ -84,7 +87,7 @@ The search itself runs the bundled node in simulated time, unless it has --node-
 node on the engine of --engine, too. Such runs are slow, so it then repeats only the best configuration, and needs about \
 20 runs for one parameter.
 
-Exit status: 0 if fresh runs confirm a configuration; 1 if none is confirmed or a run cannot be executed; 2 if the flags \
+Exit status: 0 if fresh runs confirm a configuration for all settings; 1 if not, or if a run cannot be executed; 2 if the flags \
 are wrong; 4 if none is confirmed and a simulated run was killed; 130 if it was interrupted.")]
 pub struct TuneArgs {
     /// Minimize msgs, median or max
@@ -182,7 +185,12 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
                 given.csv.display()
             );
         }
-        return print_outlook(&spec, &options);
+        for scenario in spec.scenarios() {
+            print_heading(&scenario);
+            print_outlook(&scenario.spec, &options)?;
+        }
+        outln!("nothing was done");
+        return Ok(ExitCode::SUCCESS);
     }
     if !args.force && directory.join(CSV_FILE).exists() && !directory.join("check-1").exists() {
         let folder = bench_test::options::shell::path(&directory);
@@ -194,35 +202,40 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
-    let found =
-        tune::run_from(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
+    let Searches { found, searched } =
+        tune::run_each(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
     drop(screen);
     if args.force && given.is_some() {
         // `screen` was not notified that `--force` replaced the earlier search, so remove the stale reports
         // here.
         artifacts::remove(&directory)?;
     }
-    if found.ending == Ending::Interrupted {
+    if searched.stopped {
         errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
     output::write_reports(
-        &found.searched,
+        &searched,
         &directory,
         Extent::Files,
         &args.limits,
         &args.formats,
         args.plots.plots(),
     )?;
-    output::print_size(&found.searched.records, &options);
-    print_tally(&found, given.as_ref());
-    let status = print_answer(&found, &spec, &directory, args.runs.extent());
-    let undecided = found.searched.records.iter().filter(|record| record.is_undecided()).count();
-    Ok(if found.recommended.is_none() && undecided > 0 {
-        super::sweep::undecided_status(undecided)
-    } else {
-        status
-    })
+    output::print_size(&searched.records, &options);
+    for (scenario, found) in &found {
+        print_heading(scenario);
+        if scenario.flags.is_empty() {
+            outln!();
+        }
+        print_tally(found, given.as_ref());
+        print_answer(found, &scenario.spec, &directory, args.runs.extent());
+    }
+    if found.iter().all(|(_, found)| found.recommended.is_some()) {
+        return Ok(ExitCode::SUCCESS);
+    }
+    let undecided = searched.records.iter().filter(|record| record.is_undecided()).count();
+    Ok(if undecided > 0 { super::sweep::undecided_status(undecided) } else { ExitCode::FAILURE })
 }
 
 /// Returns whether the duration of a run depends on the speed of the node program, as in simulated time.
@@ -308,7 +321,7 @@ fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
 }
 
 /// Prints the plan of the search, for `--dry-run`.
-fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode> {
+fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<()> {
     let outlook = spec.outlook(options)?;
     let duration = match has_unknown_speed(&spec.sweep) {
         true => "the time depends on the node's speed".to_owned(),
@@ -329,8 +342,13 @@ fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode>
     outln!("race: repeat those that may be best, {end}");
     let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
     outln!("check: {fresh} of the best one on the {} engine", spec.sweep.engine);
-    outln!("nothing was done");
-    Ok(ExitCode::SUCCESS)
+    Ok(())
+}
+
+fn print_heading(Scenario { flags, .. }: &Scenario) {
+    if !flags.is_empty() {
+        outln!("\nwith {flags}:");
+    }
 }
 
 /// Prints a sentence, wrapped to the terminal's width.
@@ -372,7 +390,6 @@ fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
     };
     let reused = found.searched.records.iter().filter(is_reused).count();
     let with = if reused == 0 { String::new() } else { format!(" and {}", count(reused, "reused run")) };
-    outln!();
     print_sentence(&format!(
         "tried {} in {}{with}, and checked the best in {}",
         count(found.tried, "configuration"),
@@ -390,7 +407,7 @@ fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
 }
 
 /// Prints the best configuration, or that none meets the limits.
-fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: Extent) -> ExitCode {
+fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: Extent) {
     let series = Series::group(&found.searched.records);
     let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
     print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
@@ -400,11 +417,11 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: E
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
         print_edge(recommendation, &found.searched.spec, spec, directory);
         print_near_miss(recommendation, &series, &found.searched.spec, spec);
-        return ExitCode::SUCCESS;
+        return;
     }
     if found.checks > 0 {
         outln!("no candidate was confirmed; all runs are in {}", directory.display());
-        return ExitCode::FAILURE;
+        return;
     }
     outln!("no configuration reliably meets {limits}");
     if let Some(failed) = found.searched.records.iter().find(|record| !record.is_ok()) {
@@ -416,7 +433,6 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: E
     let answers: String =
         answers.into_iter().map(|answer| output::format_advice(answer, None) + "\n").collect();
     print_details(&(sentences(&Warning::lateness(&series)) + &answers), MAX_ADVICE_ROWS, extent);
-    ExitCode::FAILURE
 }
 
 /// Prints the recommendation, its evidence, and the command that repeats it.

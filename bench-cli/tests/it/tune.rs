@@ -284,3 +284,20 @@ fn a_node_that_ignores_the_timeout_gets_no_recommendation() {
     // No time is estimated before a run has measured the node's speed.
     assert!(said.contains("3 runs, 1 at a time; into out"), "{said}");
 }
+
+#[test]
+fn each_combination_of_settings_gets_its_own_answer() {
+    let place = tempfile::tempdir().unwrap();
+    let tune = "tune --engine simulated --strategy direct --node-count 3 --time-limit 3s --latency 900,20 --max-latency 500ms \
+                --batch-timeout 50,100 --runs 4 --no-plots --seed 1 --out out -q";
+    // The second search resumes the first.
+    let outputs = [tune, tune, &format!("{tune} --force")]
+        .map(|tune| (bench(place.path(), tune), common::records(&place.path().join("out")).len()));
+    for (output, runs) in &outputs {
+        let said = stdout(output);
+        let (slow, fast) = said.split_once("\nwith --latency 20").expect(&said);
+        assert!(slow.contains("no configuration reliably meets") && !slow.contains("recommended:"), "{said}");
+        assert!(fast.contains("recommended: --strategy direct --batch-timeout "), "{said}");
+        assert_eq!((output.status.code(), *runs), (Some(1), outputs[0].1));
+    }
+}

@@ -59,7 +59,7 @@ pub fn text<'a>(
         let worst = worst.as_micros();
         let _ = writeln!(text, "the engine's timers were at most {worst} µs late (p99 of the worst run)");
     }
-    for warning in Warning::timing(&Series::group(records)) {
+    for warning in Warning::timing(conclude(records, View::new(&[])).series()) {
         text.push_str(&wrapped(&format!("warning: {warning}"), width));
     }
     text

@@ -95,6 +95,7 @@ impl Tuner<'_> {
                 records.extend(csv_file::read_to_extend(&folder.join(CSV_FILE))?.records);
             }
         }
+        records.retain(|record| self.spec.has_scenario_of(&record.run));
         Ok(busy_time(records.iter().filter(|record| !self.reused.contains(&record.run.identity()))))
     }
 }

@@ -11,6 +11,7 @@
 //!
 //! | module | what it does |
 //! |---|---|
+//! | `scenarios` | gives each combination of settings its own search |
 //! | `space` | defines the configurations to choose from |
 //! | `race` | decides what to measure next |
 //! | `rounds` | executes the runs that the race asks for |
@@ -27,6 +28,7 @@ mod progress;
 mod race;
 mod reuse;
 mod rounds;
+mod scenarios;
 mod space;
 
 use std::collections::HashSet;
@@ -45,6 +47,8 @@ pub use self::check::{StoredCheck, stored_checks};
 #[doc(hidden)]
 pub use self::edge::Edge;
 use self::race::{Cost, Race};
+#[doc(hidden)]
+pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::sweep;
 use super::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
@@ -52,7 +56,7 @@ use crate::analysis::Metric;
 use crate::analysis::advice::{Assessed, PROOF};
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
-use crate::spec::{Limits, Node, RunSpec, SweepSpec};
+use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -191,7 +195,8 @@ impl TuneSpec {
     }
 }
 
-/// Runs the search. Replacing an earlier search also removes its checks.
+/// Runs one search, which chooses among all listed values, including those of settings. Replacing an earlier search
+/// also removes its checks.
 ///
 /// # Errors
 /// If a run cannot be executed, or the folder holds a different search.
@@ -210,12 +215,24 @@ pub fn run_from(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
+    search(spec, &spec.sweep.grid, given, options, observer)
+}
+
+/// Runs a search in a folder that it may share with other searches of the grid `whole`.
+fn search(
+    spec: &TuneSpec,
+    whole: &Grid,
+    given: Option<&StoredSweep>,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<TuneResult> {
     // Validate first, so that a problem that would prevent the final check is reported before the search.
     let outlook = spec.outlook(options)?;
     let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
     let cost = if spawns_process { Cost::Seconds } else { Cost::Milliseconds };
     let mut search = Tuner {
         spec,
+        whole,
         options: options.clone(),
         outlook,
         race: Race::new(Space::new(&spec.search()), spec.limits, spec.minimize, cost),
@@ -273,6 +290,8 @@ pub fn is_search(sweep: &StoredSweep) -> bool {
 /// A search in progress.
 struct Tuner<'a> {
     spec: &'a TuneSpec,
+    /// The values of all searches that share the folder.
+    whole: &'a Grid,
     options: Options,
     outlook: Outlook,
     race: Race,

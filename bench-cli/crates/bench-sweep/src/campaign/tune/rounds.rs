@@ -123,7 +123,13 @@ impl Tuner<'_> {
             // A sweep built from no candidates lacks the parameters to search, so restore them.
             tried.grid.axes.clone_from(&self.spec.sweep.grid.axes);
         }
-        tried.grid.include(&self.spec.sweep.grid);
+        // Keep the given order of the settings, whichever scenario this is.
+        for (parameter, values) in &mut tried.grid.axes {
+            if self.spec.sweep.grid.values(parameter) != self.whole.values(parameter) {
+                *values = self.whole.values(parameter).to_vec();
+            }
+        }
+        tried.grid.include(self.whole);
         if self.resumes()
             && let Some(there) = folder::spec_in(&self.options.directory)?
         {

@@ -1,0 +1,91 @@
+//! Gives each scenario a search of its own. A user cannot choose the cluster, the network, the workload or the faults,
+//! so the easiest of them must not answer for the others.
+
+use super::{Budget, Ending, TuneResult, TuneSpec, search};
+use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
+use crate::spec::{Parameter, RunSpec};
+
+/// Returns whether `parameter` is part of the scenario. The topology is only a suggestion to the node.
+fn is_given(parameter: &Parameter) -> bool {
+    matches!(parameter, Parameter::Setting(setting) if setting.name != "topology")
+}
+
+/// The search of one scenario.
+#[derive(Clone, Debug)]
+pub struct Scenario {
+    /// The flags that tell it from the other scenarios; empty if there are none.
+    pub flags: String,
+    pub spec: TuneSpec,
+}
+
+/// The searches of all scenarios, which share a folder.
+#[derive(Clone, Debug)]
+pub struct Searches {
+    /// Each result has only the runs of its scenario. The list ends early if a search was interrupted.
+    pub found: Vec<(Scenario, TuneResult)>,
+    /// All runs except checks.
+    pub searched: SweepResult,
+}
+
+impl TuneSpec {
+    /// Splits the search into one for each scenario, with equal shares of the budget.
+    #[doc(hidden)]
+    pub fn scenarios(&self) -> Vec<Scenario> {
+        let mut scenarios = vec![Scenario { flags: String::new(), spec: self.clone() }];
+        let axes = self.sweep.grid.axes.iter();
+        for (parameter, values) in axes.filter(|(parameter, values)| is_given(parameter) && values.len() > 1)
+        {
+            let split = |scenario: Scenario| {
+                values.iter().map(move |value| {
+                    let Scenario { flags, mut spec } = scenario.clone();
+                    spec.sweep.grid.set(parameter.clone(), vec![value.clone()]);
+                    let flags = format!("{flags} --{} {}", parameter.name().replace('_', "-"), value.text);
+                    Scenario { flags: flags.trim_start().to_owned(), spec }
+                })
+            };
+            scenarios = scenarios.into_iter().flat_map(split).collect();
+        }
+        let budget = self.budget.map(|budget| match budget {
+            Budget::Runs(runs) => Budget::Runs(runs / scenarios.len()),
+            Budget::Time(time) => Budget::Time(time.div_f64(scenarios.len() as f64)),
+        });
+        scenarios.iter_mut().for_each(|scenario| scenario.spec.budget = budget);
+        scenarios
+    }
+
+    /// Returns whether `run` has a scenario of this search.
+    pub(super) fn has_scenario_of(&self, run: &RunSpec) -> bool {
+        let mut given = self.sweep.grid.axes.iter().filter(|(parameter, _)| is_given(parameter));
+        given.all(|(parameter, values)| {
+            parameter.of(run).is_none_or(|own| values.iter().any(|one| one.value == own))
+        })
+    }
+}
+
+/// Like [`run_from`](super::run_from), for each of the [scenarios](TuneSpec::scenarios) in turn.
+///
+/// # Errors
+/// As [`run`](super::run).
+pub fn run_each(
+    spec: &TuneSpec,
+    given: Option<&StoredSweep>,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<Searches> {
+    let mut options = options.clone();
+    let mut searched =
+        SweepResult { spec: spec.sweep.clone(), records: Vec::new(), planned: 0, stopped: false };
+    let mut found = Vec::new();
+    for scenario in spec.scenarios() {
+        let mut result = search(&scenario.spec, &spec.sweep.grid, given, &options, observer)?;
+        searched.clone_from(&result.searched);
+        result.searched.records.retain(|record| scenario.spec.has_scenario_of(&record.run));
+        let is_interrupted = result.ending == Ending::Interrupted;
+        found.push((scenario, result));
+        if is_interrupted {
+            break;
+        }
+        options.existing = Existing::Resume;
+    }
+    Ok(Searches { found, searched })
+}
