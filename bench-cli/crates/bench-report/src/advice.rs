@@ -50,7 +50,9 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
     let answer = |(scenario, decision): (&Scenario<'_>, &Decision<'_>)| {
         let mut answer = Answer::new(scenario.series(), decision, sweep, asked);
         // The settings are not for `tune` to choose.
-        let tune = sweep.filter(|_| conclusions.scenarios().len() == 1).and_then(|sweep| tune_command(decision, sweep));
+        let tune = sweep
+            .filter(|_| conclusions.scenarios().len() == 1)
+            .and_then(|sweep| tune_command(decision, sweep));
         answer.next.extend(tune.map(|command| ("To search up to the limit".to_owned(), command)));
         answer
     };
@@ -104,17 +106,27 @@ impl Answer {
     }
 
     /// Describes a decision among `series`. `asked` holds the limits that follow-up commands pass to `--limit`.
-    fn new(series: &[Series<'_>], decision: &Decision<'_>, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
+    fn new(
+        series: &[Series<'_>],
+        decision: &Decision<'_>,
+        sweep: Option<Described<'_>>,
+        asked: &[Limits],
+    ) -> Answer {
         let (advice, limits, contender) = (decision.advice(), decision.limits(), decision.contender());
         let mut findings = match decision.choice() {
             Choice::Indifferent => vec![NO_RECOMMENDATION.to_owned()],
             _ => best(advice),
         };
-        findings.extend(contender.map(|one| format!("fewer messages, but undecided: {}", describe(&one.assessed))));
+        findings.extend(
+            contender.map(|one| format!("fewer messages, but undecided: {}", describe(&one.assessed))),
+        );
         findings.extend(decision.crossing().map(|(name, crossing)| format!("{name}: {crossing}")));
         findings.extend(series.iter().map(|series| verdict_ranges(advice, series)));
         let decide = contender.and_then(|one| {
-            Some((format!("To decide {}", one.assessed.configuration()), deciding_command(one, sweep, asked)?))
+            Some((
+                format!("To decide {}", one.assessed.configuration()),
+                deciding_command(one, sweep, asked)?,
+            ))
         });
         let next = advice.next.iter().filter_map(|next| {
             let series = series.iter().find(|series| series.name == next.series)?;
@@ -279,7 +291,10 @@ mod tests {
         let last: Vec<&str> = table.rows.iter().filter_map(|row| row.last()).map(String::as_str).collect();
         assert_eq!(last, ["passed", "undecided", "failed"]);
         let answer = &answers(&series, &limits, None)[0];
-        assert_eq!(answer.findings.last().unwrap(), "hub: passed at 100 ms; undecided at 380 ms; failed at 800 ms");
+        assert_eq!(
+            answer.findings.last().unwrap(),
+            "hub: passed at 100 ms; undecided at 380 ms; failed at 800 ms"
+        );
     }
 
     #[test]

@@ -5,8 +5,8 @@
 
 use std::collections::HashMap;
 
-use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::analysis::metric::Metric;
+use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::record::columns::{self, Cell};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Measured, RunRecord};

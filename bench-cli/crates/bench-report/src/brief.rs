@@ -49,7 +49,8 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
         _ => "Each figure is the median of the correct runs. Times are in ms.".to_owned(),
     };
     if shown.len() < all {
-        caption = format!("{} of {all} configurations; all are in summary.md, or with -v\n{caption}", shown.len());
+        caption =
+            format!("{} of {all} configurations; all are in summary.md, or with -v\n{caption}", shown.len());
     }
     format!("{}\n{caption}\n", sheet.text(0, width))
 }
@@ -65,9 +66,13 @@ fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
     let curves = conclusions.curves().iter().enumerate();
     let rows: Vec<(usize, &Row<'_>)> =
         curves.flat_map(|(index, curve)| curve.rows().iter().map(move |row| (index, row))).collect();
-    let recommended = (0..rows.len()).filter(|&index| rows[index].1.runs.iter().any(|one| named.contains(&&one.run)));
-    let is_boundary = |&index: &usize| rows[index - 1].0 == rows[index].0 && rows[index - 1].1.verdicts != rows[index].1.verdicts;
-    let boundaries: BTreeSet<usize> = (1..rows.len()).filter(is_boundary).flat_map(|index| [index - 1, index]).collect();
+    let recommended =
+        (0..rows.len()).filter(|&index| rows[index].1.runs.iter().any(|one| named.contains(&&one.run)));
+    let is_boundary = |&index: &usize| {
+        rows[index - 1].0 == rows[index].0 && rows[index - 1].1.verdicts != rows[index].1.verdicts
+    };
+    let boundaries: BTreeSet<usize> =
+        (1..rows.len()).filter(is_boundary).flat_map(|index| [index - 1, index]).collect();
     let boundaries = Vec::from_iter(boundaries);
     let boundaries = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
     let mut kept = BTreeSet::new();
@@ -170,7 +175,10 @@ mod tests {
     #[test]
     fn the_recommended_row_is_shown_with_the_same_figure() {
         let text = shown(&grid(&[5], &(1..=38).map(|step| 10 * step).collect::<Vec<_>>()));
-        assert!(text.contains("3d at 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"), "{text}");
+        assert!(
+            text.contains("3d at 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"),
+            "{text}"
+        );
         assert!(text.lines().any(|row| row.split_whitespace().take(3).eq(["hub", "300", "1.05"])), "{text}");
     }
 

@@ -34,7 +34,11 @@ pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
 }
 
 /// Builds a row for each series and x value; see [`summary::medians`].
-pub fn points(series: &[Series<'_>], limits: &[Limits], format_metric: fn(Option<Spread>, usize) -> String) -> Sheet {
+pub fn points(
+    series: &[Series<'_>],
+    limits: &[Limits],
+    format_metric: fn(Option<Spread>, usize) -> String,
+) -> Sheet {
     summary::medians(&of_series(series, limits), format_metric)
 }
 

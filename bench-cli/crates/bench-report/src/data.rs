@@ -34,20 +34,24 @@ impl Serialize for JsonRecord<'_> {
 #[doc(hidden)]
 pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
     let parameters = ParameterColumns::of(conclusions.records().iter().map(|record| &record.run));
-    let fronts: HashMap<_, _> = conclusions.standings().iter().map(|one| (&one.run.run, one.fronts)).collect();
+    let fronts: HashMap<_, _> =
+        conclusions.standings().iter().map(|one| (&one.run.run, one.fronts)).collect();
     let is_key = |column: &&Column| {
         column.is_setting() || ["engine", "strategy", "batch_timeout_ms"].contains(&column.name)
     };
     let row = |series: &Series<'_>, runs: &[&RunRecord]| {
         let (run, ok) = (runs[0], runs.iter().filter(|run| run.is_ok()).count());
-        let counts = [("runs", runs.len()), ("ok", ok)].map(|(name, count)| (name, Cell::Count(count as u64)));
+        let counts =
+            [("runs", runs.len()), ("ok", ok)].map(|(name, count)| (name, Cell::Count(count as u64)));
         // In every workload, the latencies are in the columns named after those of `broadcast`.
         let medians = MetricDef::ALL.iter().map(|metric| {
-            let median = metric.spread(runs.iter().copied()).map_or(Cell::Empty, |spread| Cell::Number(spread.median));
+            let median =
+                metric.spread(runs.iter().copied()).map_or(Cell::Empty, |spread| Cell::Number(spread.median));
             (metric.column(WorkloadKind::Broadcast).name, median)
         });
         let front = runs.iter().find_map(|run| *fronts.get(&run.run)?).map(Fronts::name);
-        let metrics = counts.into_iter().chain(medians).chain([("pareto", front.map_or(Cell::Empty, Cell::from))]);
+        let metrics =
+            counts.into_iter().chain(medians).chain([("pareto", front.map_or(Cell::Empty, Cell::from))]);
         let inner = parameters.names().zip(parameters.cells(&run.run));
         let inner = inner.chain(metrics.map(|(name, cell)| (name.to_owned(), cell)));
         let keys = columns::all().iter().filter(is_key);
@@ -82,7 +86,8 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
         ]
     };
     let curves = conclusions.curves().iter();
-    let lines = curves.flat_map(|curve| curve.lines().map(move |(quantile, fit)| (curve.series(), quantile, fit)));
+    let lines =
+        curves.flat_map(|curve| curve.lines().map(move |(quantile, fit)| (curve.series(), quantile, fit)));
     Ok(Some(csv(lines.map(row))?).filter(|text| !text.is_empty()))
 }
 

@@ -47,7 +47,11 @@ fn axis(series: &Series<'_>) -> String {
 pub(crate) fn interval(value: f64, margin: f64) -> String {
     // An exact line has a margin of 0, or of floating-point error.
     let is_exact = margin <= 1e-9 * value.abs().max(1e-3);
-    if is_exact { rounded(value, 0.0, value.abs().max(1e-3) / 100.0) } else { rounded(value, margin, margin / 3.0) }
+    if is_exact {
+        rounded(value, 0.0, value.abs().max(1e-3) / 100.0)
+    } else {
+        rounded(value, margin, margin / 3.0)
+    }
 }
 
 /// Formats an estimate in steps of the largest power of ten up to `max_step`.
@@ -79,7 +83,8 @@ mod tests {
 
     #[test]
     fn an_uncertain_slope_is_not_rounded_to_zero() {
-        let records = [(1, 3753), (2, 1213), (4, 722), (16, 416)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let records =
+            [(1, 3753), (2, 1213), (4, 722), (16, 416)].map(|(timeout, ms)| with_max(timeout, 1, ms));
         let slope = slope(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
         assert!(slope.starts_with("-130 ± "), "{slope}");
     }

@@ -19,7 +19,11 @@ pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
 }
 
 /// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
-pub(crate) fn section(conclusions: &Conclusions<'_>, checked: Option<&Answer>, plot: Option<&Picture>) -> Markup {
+pub(crate) fn section(
+    conclusions: &Conclusions<'_>,
+    checked: Option<&Answer>,
+    plot: Option<&Picture>,
+) -> Markup {
     let recommendations = match checked {
         Some(answer) => answer.findings[..1].to_vec(),
         None => headlines::recommendations(conclusions),

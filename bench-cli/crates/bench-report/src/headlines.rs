@@ -33,7 +33,8 @@ impl<'a> Lines<'a> {
             Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
             Err(_) => equation::constant(series, quantile),
         };
-        let mut equations: Vec<String> = [Quantile::P50, Quantile::Max].into_iter().filter_map(line).collect();
+        let mut equations: Vec<String> =
+            [Quantile::P50, Quantile::Max].into_iter().filter_map(line).collect();
         equations.dedup();
         Lines { series: &series.name, equations, cause: curve.cause() }
     }
@@ -47,7 +48,8 @@ pub(crate) fn has_lines(conclusions: &Conclusions<'_>) -> bool {
 /// Describes the first few series. Also returns a sentence about the others, if there are any.
 pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> (Vec<Lines<'a>>, Option<String>) {
     let has_lines = has_lines(conclusions);
-    let mut all: Vec<Lines<'a>> = conclusions.curves().iter().map(|curve| Lines::new(curve, has_lines)).collect();
+    let mut all: Vec<Lines<'a>> =
+        conclusions.curves().iter().map(|curve| Lines::new(curve, has_lines)).collect();
     all.retain(|lines| !lines.equations.is_empty() || lines.cause.is_some());
     let file = if has_lines { "fits.csv" } else { "summary.md" };
     let more = (all.len() > MAX_SERIES).then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
@@ -75,7 +77,10 @@ fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = Str
     conclusions.limits().iter().filter_map(|limits| {
         let scenarios = conclusions.scenarios().iter();
         let each = scenarios.map(|one| limits.disclaimer([one.series()[0].records[0].settings()]));
-        Some(format!("this is {}", each.collect::<Option<Vec<String>>>()?.into_iter().min_by_key(String::len)?))
+        Some(format!(
+            "this is {}",
+            each.collect::<Option<Vec<String>>>()?.into_iter().min_by_key(String::len)?
+        ))
     })
 }
 
@@ -105,7 +110,11 @@ fn recommendation(decision: &Decision<'_>, axis: &Parameter) -> String {
 /// Says what may save more messages than the best configuration, as a clause that begins with a semicolon.
 fn outlook(decision: &Decision<'_>, axis: &Parameter) -> String {
     if let Some((one, messages)) = decision.contender().and_then(|one| Some((one, messages(one)?))) {
-        return format!("; {} needs {messages}, but {}", one.assessed.configuration(), obstacle(decision, one));
+        return format!(
+            "; {} needs {messages}, but {}",
+            one.assessed.configuration(),
+            obstacle(decision, one)
+        );
     }
     match decision.crossing() {
         Some((_, crossing)) => {

@@ -64,7 +64,8 @@ pub fn medians(conclusions: &Conclusions<'_>) -> String {
     let (series, limits) = (conclusions.series(), conclusions.limits());
     let mut sheet = summary::medians(conclusions, summary::median);
     let is_all_ok = series.iter().flat_map(|one| &one.records).all(|record| record.is_ok());
-    let omitted = [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some(summary::CORRECT));
+    let omitted =
+        [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some(summary::CORRECT));
     omitted.chain((series.len() == 1).then_some("series")).for_each(|column| sheet.remove(column));
     for title in &mut sheet.header {
         if ["timeout", "median", "max"].contains(&title.as_str()) {

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use bench_sweep::analysis::parity::{MedianRatio, Parity};
-use bench_sweep::analysis::{Metric, Series, Warning};
+use bench_sweep::analysis::{Metric, View, Warning, conclude};
 use bench_sweep::record::RunRecord;
 use bench_sweep::record::columns::Cell;
 use bench_test::output::sheet::Sheet;

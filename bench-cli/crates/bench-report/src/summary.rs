@@ -39,14 +39,19 @@ pub struct Part {
 pub(crate) fn tables(conclusions: &Conclusions<'_>) -> Vec<Part> {
     let (series, limits) = (conclusions.series(), conclusions.limits());
     let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
-    let mut parts = vec![part("Medians over repetitions", medians(conclusions, spread), points_legend(series, limits))];
+    let mut parts =
+        vec![part("Medians over repetitions", medians(conclusions, spread), points_legend(series, limits))];
     parts[0].remarks = limits.iter().map(Limits::to_string).collect();
     parts.extend(front(conclusions));
     parts.extend(effects_table(conclusions).map(|sheet| part(EFFECTS, sheet, EFFECTS_LEGEND.to_owned())));
     let remarks = conclusions.warnings().iter().map(sentence).chain(failures::ok_rates(series)).collect();
     let curves = conclusions.curves().iter();
-    let explained = curves.filter_map(|curve| Some(format!("{}: {}", curve.series().name, curve.explanation()?)));
-    parts.push(Part { remarks: explained.collect(), ..part(FITS, fit_table(conclusions), fits_legend(series)) });
+    let explained =
+        curves.filter_map(|curve| Some(format!("{}: {}", curve.series().name, curve.explanation()?)));
+    parts.push(Part {
+        remarks: explained.collect(),
+        ..part(FITS, fit_table(conclusions), fits_legend(series))
+    });
     parts.push(Part { remarks, ..part("Notes", Sheet::new(&[]), String::new()) });
     parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());
     parts
@@ -104,10 +109,14 @@ pub(crate) const CORRECT: &str = "correct";
 
 /// Builds a row for each series and x value, with its metrics and a verdict for each of the limits.
 /// `format_metric` formats a metric with the given number of decimals.
-pub(crate) fn medians(conclusions: &Conclusions<'_>, format_metric: fn(Option<Spread>, usize) -> String) -> Sheet {
+pub(crate) fn medians(
+    conclusions: &Conclusions<'_>,
+    format_metric: fn(Option<Spread>, usize) -> String,
+) -> Sheet {
     let series = conclusions.series();
     let correct = || series.iter().flat_map(|one| &one.records).filter(|record| record.is_ok());
-    let is_shown = |metric: &&MetricDef| correct().next().is_none() || correct().any(|run| metric.of(run).is_some());
+    let is_shown =
+        |metric: &&MetricDef| correct().next().is_none() || correct().any(|run| metric.of(run).is_some());
     let metrics: Vec<&MetricDef> = MetricDef::ALL.iter().copied().filter(is_shown).collect();
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
     sheet.header.extend(metrics.iter().map(|metric| metric.label.to_owned()));
@@ -122,7 +131,9 @@ pub(crate) fn medians(conclusions: &Conclusions<'_>, format_metric: fn(Option<Sp
                 (modelled > 0.0).then(|| format!("{:+.0} %", 100.0 * (msgs_per_op.median / modelled - 1.0)))
             });
             let mut cells = vec![curve.series().name.clone(), point.x.to_string()];
-            cells.extend(metrics.iter().map(|one| format_metric(one.spread(runs.iter().copied()), one.decimals)));
+            cells.extend(
+                metrics.iter().map(|one| format_metric(one.spread(runs.iter().copied()), one.decimals)),
+            );
             cells.insert(3.min(cells.len()), above.unwrap_or_else(|| "–".to_owned()));
             cells.push(format!("{}/{}", point.ok, point.runs));
             cells.extend(verdicts.iter().map(|verdict| verdict.label().to_owned()));

@@ -18,8 +18,7 @@ use bench_test::output::wrap;
 use bench_test::{errln, out, outln};
 
 use super::artifacts::{
-    BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
-    SUMMARY_CSV,
+    BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
 };
 use super::{absolute, artifacts, width};
 use crate::cli::flags::display::{Extent, FormatArgs};

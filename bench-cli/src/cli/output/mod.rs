@@ -48,7 +48,8 @@ pub fn write_reports(
     let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
     let conclusions = sweep.conclude(formats.fit_range());
     print(&conclusions, Some(spec), directory, extent);
-    write_all(sweep, &conclusions, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?.print(extent);
+    write_all(sweep, &conclusions, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?
+        .print(extent);
     Ok(())
 }
 
@@ -59,7 +60,8 @@ pub(super) fn print_size(records: &[RunRecord], options: &Options) {
 
 /// Prints the tables of a sweep, and which configurations meet the limits.
 pub fn print(conclusions: &Conclusions<'_>, spec: Option<&SweepSpec>, folder: &Path, extent: Extent) {
-    let why_no_verdict = limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
+    let why_no_verdict =
+        limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
     match extent {
         Extent::Files => return,
         Extent::Brief => out!("{}", brief::render(conclusions, folder, width())),

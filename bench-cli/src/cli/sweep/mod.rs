@@ -168,7 +168,8 @@ fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
 fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: Option<String>) -> ExitCode {
     let undecided = ended.records.iter().filter(|record| record.is_undecided()).count();
     let is_ok = !ended.stopped && ended.records.iter().all(|record| record.is_ok() || record.is_undecided());
-    let unmet = unmet(&conclude(&ended.records, View::new(&ended.spec.limits))).filter(|_| args.shard.is_none());
+    let unmet =
+        unmet(&conclude(&ended.records, View::new(&ended.spec.limits))).filter(|_| args.shard.is_none());
     let answer = args.fail_if.evaluate(&gate::stored(ended, directory), &args.limits, |sweep| match resume {
         Some(resume) => sweep.finished_by(resume),
         None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),

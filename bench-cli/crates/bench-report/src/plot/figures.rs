@@ -10,7 +10,8 @@ use bench_test::options::usage::UsageError;
 use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
-    BREAKDOWN, Content, DISTRIBUTION, EFFECTS, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended, heat_map, latency,
+    BREAKDOWN, Content, DISTRIBUTION, EFFECTS, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended, heat_map,
+    latency,
 };
 use crate::Picture;
 
@@ -31,8 +32,13 @@ pub struct Figures<'c, 'a> {
 impl<'c, 'a> Figures<'c, 'a> {
     /// # Errors
     /// If a rename has no effect, or two series would get the same name.
-    pub fn new(conclusions: &'c Conclusions<'a>, page: Page, renames: &[Rename]) -> Result<Figures<'c, 'a>, UsageError> {
-        let (mut series, mut on_words) = (conclusions.series().to_vec(), conclusions.on_words().map(<[_]>::to_vec));
+    pub fn new(
+        conclusions: &'c Conclusions<'a>,
+        page: Page,
+        renames: &[Rename],
+    ) -> Result<Figures<'c, 'a>, UsageError> {
+        let (mut series, mut on_words) =
+            (conclusions.series().to_vec(), conclusions.on_words().map(<[_]>::to_vec));
         rename::apply(renames, &mut series)?;
         if let Some(series) = on_words.as_mut() {
             // A rename of one of the words has no effect here, and is valid all the same.
@@ -44,10 +50,13 @@ impl<'c, 'a> Figures<'c, 'a> {
 
     /// Draws the plot with this name as SVG.
     pub fn draw(&self, name: &str) -> anyhow::Result<String> {
-        let (_, _, draw) = PLOTS.iter().find(|plot| plot.0 == name).with_context(|| format!("there is no plot {name}"))?;
+        let (_, _, draw) =
+            PLOTS.iter().find(|plot| plot.0 == name).with_context(|| format!("there is no plot {name}"))?;
         let content = match &self.on_words {
             // Alternatives are side by side anyway, with their stars.
-            Some(series) if [LATENCY_FIT, MESSAGES].contains(&name) && !Series::are_alternatives(&self.series) => {
+            Some(series)
+                if [LATENCY_FIT, MESSAGES].contains(&name) && !Series::are_alternatives(&self.series) =>
+            {
                 Content { series, recommended: &[], ..self.content() }
             }
             _ => self.content(),
@@ -76,17 +85,24 @@ impl<'c, 'a> Figures<'c, 'a> {
             return Ok(pictures);
         }
         for (series, curve) in self.series.chunks(1).zip(self.conclusions.curves().chunks(1)) {
-            if curve[0].rows().iter().filter(|row| row.point.latencies.iter().any(Option::is_some)).count() < 2 {
+            if curve[0].rows().iter().filter(|row| row.point.latencies.iter().any(Option::is_some)).count()
+                < 2
+            {
                 continue;
             }
             // Shorten each part separately: truncating the whole name could make two names equal.
-            let parts: Vec<String> = series[0].name.split(", ").map(|part| plain_name(&part.replace(' ', ""))).collect();
+            let parts: Vec<String> =
+                series[0].name.split(", ").map(|part| plain_name(&part.replace(' ', ""))).collect();
             let mut name = format!("{LATENCY_FIT}-{}", parts.join("-"));
             if pictures.iter().any(|other| other.name == name) {
                 name += &format!("-{}", pictures.len());
             }
             let caption = format!("Latency against {}: {} alone", series[0].axis.words(), series[0].name);
-            pictures.push(Picture { name, caption, svg: latency::render(Content { series, ..self.content() }, curve)? });
+            pictures.push(Picture {
+                name,
+                caption,
+                svg: latency::render(Content { series, ..self.content() }, curve)?,
+            });
         }
         Ok(pictures)
     }

@@ -47,7 +47,10 @@ pub fn has_heat_map(series: &[Series<'_>]) -> bool {
 ///
 /// # Errors
 /// If no run is ok, or [`has_heat_map`] is false.
-pub(crate) fn render(Content { series, limits, page, .. }: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Result<String> {
+pub(crate) fn render(
+    Content { series, limits, page, .. }: Content<'_>,
+    curves: &[Curve<'_>],
+) -> anyhow::Result<String> {
     ensure!(
         has_heat_map(series),
         "a heat map needs 2 to {MAX_SIDE} values on the horizontal axis, and as many series; sweep a second \
@@ -72,11 +75,7 @@ pub(crate) fn render(Content { series, limits, page, .. }: Content<'_>, curves: 
         title: "Heat map of the configurations",
         subtitle: &[
             "Each cell is the median of the correct runs. Lighter is better; ×: no value.",
-            if limits.is_empty() {
-                ""
-            } else {
-                "Outlined cells meet the limits reliably."
-            },
+            if limits.is_empty() { "" } else { "Outlined cells meet the limits reliably." },
         ],
         footer: layout::settings(series),
     };

@@ -121,6 +121,10 @@ pub const PLOTS: &[PlotKind] = &[
     ("frontier", "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
-    (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", crate::compat::heat_map_plot),
+    (
+        HEAT_MAP,
+        "Messages and latency of each configuration, and where the limits are met",
+        crate::compat::heat_map_plot,
+    ),
     (BREAKDOWN, "Where the median value spends its time", breakdown::draw),
 ];

@@ -32,9 +32,13 @@ impl Recommended {
         let mut all: Vec<Recommended> = Vec::new();
         for (_, decision) in conclusions.decisions() {
             let Choice::Best(best) = decision.choice() else { continue };
-            for (one, is_unclear) in [(best, false)].into_iter().chain(decision.contender().map(|one| (one, true))) {
+            for (one, is_unclear) in
+                [(best, false)].into_iter().chain(decision.contender().map(|one| (one, true)))
+            {
                 let run = one.runs[0];
-                let Some(own) = series.iter().find(|own| own.records.iter().any(|other| other.run == run.run)) else {
+                let Some(own) =
+                    series.iter().find(|own| own.records.iter().any(|other| other.run == run.run))
+                else {
                     continue;
                 };
                 let Some(x) = own.x(run) else { continue };

@@ -30,8 +30,12 @@ impl Breakdown {
         if faults(series).is_some() {
             return Vec::new();
         }
-        let traced = series.by_x().into_iter().filter(|point| series.at(point.x).any(|run| followed(run).is_some()));
-        traced.map(|point| Breakdown::new(series, point.x, point.label)).collect::<Option<_>>().unwrap_or_default()
+        let traced =
+            series.by_x().into_iter().filter(|point| series.at(point.x).any(|run| followed(run).is_some()));
+        traced
+            .map(|point| Breakdown::new(series, point.x, point.label))
+            .collect::<Option<_>>()
+            .unwrap_or_default()
     }
 
     /// Returns the time from the request until the last node shows the value.
@@ -81,7 +85,8 @@ fn faults(series: &Series<'_>) -> Option<&'static str> {
     if any(|settings| settings.nemesis.faults == Faults::partition()) {
         return Some("partitions");
     }
-    any(|settings| !settings.nemesis.faults.is_empty() || settings.message_faults.loss > 0.0).then_some("faults")
+    any(|settings| !settings.nemesis.faults.is_empty() || settings.message_faults.loss > 0.0)
+        .then_some("faults")
 }
 
 /// Formats the range of `values` as `1 to 2`, or as one number if its ends round alike.
@@ -114,7 +119,8 @@ fn duration(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64)
 
 /// Says where the wait changes from one multiple of the batch timeout to another, if it does.
 fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
-    let multiples = in_timeouts(series, all, Breakdown::wait_ms).filter(|all| !are_alike(all.iter().copied(), 0.1))?;
+    let multiples =
+        in_timeouts(series, all, Breakdown::wait_ms).filter(|all| !are_alike(all.iter().copied(), 0.1))?;
     let squares = |part: &[f64]| {
         let mean = part.iter().sum::<f64>() / part.len() as f64;
         part.iter().map(|one| (one - mean).powi(2)).sum::<f64>()
@@ -122,7 +128,8 @@ fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     let misfit = |&split: &usize| squares(&multiples[..split]) + squares(&multiples[split..]);
     let split = (1..multiples.len()).min_by(|a, b| misfit(a).total_cmp(&misfit(b)))?;
     let batching = &all[all.len() - multiples.len()..];
-    let [before, after] = [&multiples[..split], &multiples[split..]].map(|part| span(part.iter().copied(), 1));
+    let [before, after] =
+        [&multiples[..split], &multiples[split..]].map(|part| span(part.iter().copied(), 1));
     let (last, first) = (&batching[split - 1].label, &batching[split].label);
     Some(format!("The factor is {before} up to {last}, and {after} from {first} on."))
 }
@@ -133,7 +140,9 @@ pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
     if let Some(faults) = faults(series) {
         let is_unranked = fit.is_some_and(|fit| fit.line.slope.abs() <= fit.line.slope_margin());
         let axis = series.axis.words();
-        return is_unranked.then(|| format!("each run has other {faults}, and so few runs cannot say which {axis} is fastest"));
+        return is_unranked.then(|| {
+            format!("each run has other {faults}, and so few runs cannot say which {axis} is fastest")
+        });
     }
     let all = Breakdown::all(series);
     let hops = match span(all.iter().map(|one| one.hops), 0).as_str() {
@@ -155,7 +164,8 @@ pub(super) fn explain(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> 
         let wait = duration(series, &all, |one| one.last_wait_ms);
         format!("Of that, it waits in the last node for {wait} before reads show it.")
     });
-    let sentences = [cause, change(series, &all), last_wait, Some(longest.messages.sentence()), unseen(series, &all)];
+    let sentences =
+        [cause, change(series, &all), last_wait, Some(longest.messages.sentence()), unseen(series, &all)];
     Some(sentences.into_iter().flatten().collect::<Vec<_>>().join(" "))
 }
 
@@ -170,9 +180,13 @@ fn network(all: &[Breakdown]) -> String {
 /// Says by how much stable latency understates the time until the last node has a value, if that is noticeable.
 fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     const MIN_MS: f64 = 10.0;
-    let gaps = all.iter().filter_map(|one| Some(one.total_ms() - MetricDef::MEDIAN.spread(series.at(one.x))?.median));
+    let gaps = all
+        .iter()
+        .filter_map(|one| Some(one.total_ms() - MetricDef::MEDIAN.spread(series.at(one.x))?.median));
     let gap = Spread::of(gaps).map(|gaps| gaps.median).filter(|&gap| gap > MIN_MS)?;
-    Some(format!("Maelstrom measures latency by reads. Values reach the last node about {gap:.0} ms later than it reports."))
+    Some(format!(
+        "Maelstrom measures latency by reads. Values reach the last node about {gap:.0} ms later than it reports."
+    ))
 }
 
 #[cfg(test)]
@@ -186,11 +200,7 @@ mod tests {
     use crate::record::{Distribution, Quantile};
 
     /// Returns two runs at each default timeout, whose values take two hops and 200 ms on the network.
-    fn swept(
-        medians: [u64; 6],
-        waits: [u64; 6],
-        last_wait_percent: u64,
-    ) -> Vec<RunRecord> {
+    fn swept(medians: [u64; 6], waits: [u64; 6], last_wait_percent: u64) -> Vec<RunRecord> {
         let run = |timeout: u64, median, waited_ms| {
             let routes = Routes {
                 median: Cost { hops: 2, waited_ms, network_ms: 200 },
@@ -221,7 +231,11 @@ mod tests {
         for (waits, last_wait_percent, expected) in [
             (TIMEOUTS, 0, "2 hops (200 ms), and waits in nodes for 1.0 times the batch timeout. 100 %"),
             (TIMEOUTS, 50, "1.5 times the batch timeout. Of that, it waits in the last node for 0.5 times"),
-            ([50, 100, 150, 150, 250, 400], 0, "0.5 to 1.0 times the batch timeout. The factor is 1.0 up to 150 ms, and 0.5 from 300 ms on."),
+            (
+                [50, 100, 150, 150, 250, 400],
+                0,
+                "0.5 to 1.0 times the batch timeout. The factor is 1.0 up to 150 ms, and 0.5 from 300 ms on.",
+            ),
             ([70; 6], 0, "waits in nodes for 70 ms. "),
         ] {
             let said = said(&swept(TIMEOUTS, waits, last_wait_percent)).unwrap();
@@ -231,7 +245,8 @@ mod tests {
 
     #[test]
     fn the_gap_to_stable_latency_is_explained_only_if_there_is_one() {
-        let said = |intercept: u64| said(&swept(TIMEOUTS.map(|timeout| timeout + intercept), TIMEOUTS, 0)).unwrap();
+        let said =
+            |intercept: u64| said(&swept(TIMEOUTS.map(|timeout| timeout + intercept), TIMEOUTS, 0)).unwrap();
         assert!(!said(200).contains("by reads") && !said(300).contains("by reads"));
         assert!(said(80).ends_with("about 120 ms later than it reports."));
     }
@@ -244,7 +259,11 @@ mod tests {
             said(&records)
         };
         assert_eq!(partitioned(TIMEOUTS), None);
-        assert!(partitioned([6000, 300, 5000, 200, 7000, 900]).unwrap().starts_with("each run has other partitions"));
+        assert!(
+            partitioned([6000, 300, 5000, 200, 7000, 900])
+                .unwrap()
+                .starts_with("each run has other partitions")
+        );
     }
 
     #[test]
@@ -252,7 +271,8 @@ mod tests {
         let mut records = swept(TIMEOUTS, TIMEOUTS, 0);
         for record in &mut records[..2] {
             let distribution = record.measured.distribution.take();
-            record.measured.distribution = distribution.map(|one| one.with_routes(Some(Err("ranges".to_owned()))));
+            record.measured.distribution =
+                distribution.map(|one| one.with_routes(Some(Err("ranges".to_owned()))));
         }
         assert_eq!(said(&records), Some(routes::unknown("ranges")));
     }

@@ -89,7 +89,6 @@ impl fmt::Display for Crossing {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
     use crate::analysis::{View, conclude};
     use crate::examples::with_max;
     use crate::record::RunRecord;

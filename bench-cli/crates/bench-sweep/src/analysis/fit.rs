@@ -56,7 +56,6 @@ impl fmt::Display for FitRange {
     }
 }
 
-
 /// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fit {

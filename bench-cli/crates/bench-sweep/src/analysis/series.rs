@@ -80,7 +80,10 @@ impl<'a> Series<'a> {
         Series::group_runs(names, records)
     }
 
-    pub(super) fn group_runs(names: &Names, records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Series<'a>> {
+    pub(super) fn group_runs(
+        names: &Names,
+        records: impl IntoIterator<Item = &'a RunRecord>,
+    ) -> Vec<Series<'a>> {
         let mut series: HashMap<String, Series<'a>> = HashMap::new();
         for record in records {
             let new = |name: &String| Series {

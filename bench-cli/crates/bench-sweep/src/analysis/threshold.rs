@@ -327,7 +327,7 @@ mod tests {
 
     #[test]
     fn the_headings_of_the_tables_name_their_columns() {
-        let column = |heading| format!("{heading} > 2").parse::<Threshold>().unwrap().column().name;
+        let column = |heading| format!("{heading} > 2").parse::<Threshold>().unwrap().column.name;
         let columns = ["msgs_per_op", "stable_p50_ms", "stable_p95_ms", "stable_p99_ms", "stable_max_ms"];
         assert_eq!(["msgs/op", "Median", "p95", "p99", "max"].map(column), columns);
     }

@@ -105,9 +105,13 @@ impl Warning {
 
     /// Warns about each flat series, unless another series shows that the same program reads its batch timeout.
     pub(crate) fn unread_timeouts(all: &[Series<'_>]) -> Vec<Warning> {
-        let node = |series: &Series<'_>| series.records.first().map(|record| (record.run.node.clone(), record.series()));
+        let node = |series: &Series<'_>| {
+            series.records.first().map(|record| (record.run.node.clone(), record.series()))
+        };
         let has_slope = |series: &Series<'_>| {
-            Quantile::ALL.into_iter().any(|quantile| Fit::of(series, quantile).is_ok_and(|fit| !fit.may_be_flat()))
+            Quantile::ALL
+                .into_iter()
+                .any(|quantile| Fit::of(series, quantile).is_ok_and(|fit| !fit.may_be_flat()))
         };
         let is_read = |flat: &Series<'_>| {
             let mut others = all.iter().filter(|other| other.name != flat.name && node(other) == node(flat));

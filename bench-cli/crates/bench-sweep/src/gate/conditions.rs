@@ -40,7 +40,9 @@ impl FromStr for Condition {
             _ => {}
         }
         let with_hint = |error| {
-            format!("{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings")
+            format!(
+                "{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings"
+            )
         };
         text.parse().map(Condition::Threshold).map_err(with_hint)
     }
@@ -72,7 +74,8 @@ fn check_threshold(
     checks: &mut Checks,
 ) -> String {
     let (name, (values, crossings)) = (threshold.name(), threshold.evaluate(sweep.records));
-    let lacking = sweep.records.iter().filter(|run| run.is_ok() && threshold.cell(run) == Cell::Empty).count();
+    let lacking =
+        sweep.records.iter().filter(|run| run.is_ok() && threshold.cell(run) == Cell::Empty).count();
     if values == 0 && is_whole {
         checks.failures.push(format!("{threshold} cannot be checked: no run has a value of {name}"));
     } else if lacking > 0 {
@@ -99,7 +102,8 @@ fn check_unmet(
         failures.push("the sweep has no limits; add --limit or --max-latency".to_owned());
     }
     for (index, limits) in conclusions.limits().iter().enumerate() {
-        let decisions: Vec<&Decision<'_>> = conclusions.decisions_on(index).map(|(_, decision)| decision).collect();
+        let decisions: Vec<&Decision<'_>> =
+            conclusions.decisions_on(index).map(|(_, decision)| decision).collect();
         let unmet: Vec<&Decision<'_>> = decisions.iter().copied().filter(|one| !is_met(one)).collect();
         let titles: Vec<String> = unmet.iter().map(|one| one.title().to_owned()).collect();
         let is_met_somewhere = unmet.len() < decisions.len();
@@ -114,7 +118,9 @@ fn check_unmet(
         match missing.into_iter().next() {
             Some(missing) if !is_certain => checks.doubt(missing, sweep.repeated()),
             _ if !is_whole => {}
-            _ if is_met_somewhere => failures.extend(titles.iter().map(|one| format!("no configuration meets {one}"))),
+            _ if is_met_somewhere => {
+                failures.extend(titles.iter().map(|one| format!("no configuration meets {one}")))
+            }
             _ => failures.push(format!("no configuration meets {limits}")),
         }
     }
@@ -125,7 +131,9 @@ fn check_unmet(
     match first_names(&tolerated, MAX_NAMED) {
         none if none.is_empty() && conclusions.scenarios().len() > 1 => format!("at all settings, {covered}"),
         none if none.is_empty() => covered.to_owned(),
-        unmet => format!("{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}"),
+        unmet => {
+            format!("{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}")
+        }
     }
 }
 
@@ -139,7 +147,9 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
         runs.iter().all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
     };
     decision.candidates().iter().filter(is_open).find_map(|one| match decision.obstacle(one) {
-        Obstacle::Missing(metric) => Some(format!("{} is missing for {}", metric.label(), one.assessed.configuration())),
+        Obstacle::Missing(metric) => {
+            Some(format!("{} is missing for {}", metric.label(), one.assessed.configuration()))
+        }
         _ => None,
     })
 }

@@ -63,7 +63,11 @@ fn compared(before: &StoredSweep, after: &StoredSweep) -> Gate {
 
 fn held_to(sweep: &StoredSweep, condition: &str) -> Gate {
     let limits = [Limits { max: Some(Duration::from_millis(350)), ..Limits::default() }];
-    conditions(&GatedSweep::new("new", sweep), &[condition.parse().unwrap()], &conclude(&sweep.records, View::new(&limits)))
+    conditions(
+        &GatedSweep::new("new", sweep),
+        &[condition.parse().unwrap()],
+        &conclude(&sweep.records, View::new(&limits)),
+    )
 }
 
 fn on_a_par(before: &StoredSweep, after: &StoredSweep) -> Gate {
@@ -359,8 +363,14 @@ fn two_networks() -> StoredSweep {
 
 #[test]
 fn unmet_names_the_settings_that_unmet_anywhere_fails_on() {
-    assert_says(&held_to(&two_networks(), "unmet"), "pass: a configuration meets the limits in every run, but none meets max < 350 ms at ");
-    assert_says(&held_to(&two_networks(), "unmet-anywhere"), "unmet-anywhere holds:\n  no configuration meets max < 350 ms at ");
+    assert_says(
+        &held_to(&two_networks(), "unmet"),
+        "pass: a configuration meets the limits in every run, but none meets max < 350 ms at ",
+    );
+    assert_says(
+        &held_to(&two_networks(), "unmet-anywhere"),
+        "unmet-anywhere holds:\n  no configuration meets max < 350 ms at ",
+    );
     assert!(matches!(held_to(&steady("new"), "unmet-anywhere"), Gate::Pass(_)));
 }
 

@@ -33,12 +33,23 @@ impl MaybeMissing for StableLatencies {
 impl Metrics {
     /// Returns the metrics of a row before any of its cells is read.
     pub(super) fn missing() -> Metrics {
-        Metrics { operations: u64::MISSING, fail_count: u64::MISSING, info_count: u64::MISSING, ..Metrics::default() }
-            .with_value_counts(u64::MISSING)
+        Metrics {
+            operations: u64::MISSING,
+            fail_count: u64::MISSING,
+            info_count: u64::MISSING,
+            ..Metrics::default()
+        }
+        .with_value_counts(u64::MISSING)
     }
 
     /// Sets all counts that only `broadcast` and `g-set` have.
     pub(super) fn with_value_counts(self, count: u64) -> Metrics {
-        Metrics { attempt_count: count, stable_count: count, lost_count: count, never_read_count: count, ..self }
+        Metrics {
+            attempt_count: count,
+            stable_count: count,
+            lost_count: count,
+            never_read_count: count,
+            ..self
+        }
     }
 }

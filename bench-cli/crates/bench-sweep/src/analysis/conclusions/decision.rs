@@ -55,10 +55,16 @@ pub struct Decision<'a> {
 
 impl<'a> Decision<'a> {
     /// Decides among `series`, whose settings have `labels`. Takes their fitted lines from `curves`.
-    pub(super) fn new(limits: Limits, series: &[Series<'a>], labels: &[String], curves: &[Curve<'a>]) -> Decision<'a> {
+    pub(super) fn new(
+        limits: Limits,
+        series: &[Series<'a>],
+        labels: &[String],
+        curves: &[Curve<'a>],
+    ) -> Decision<'a> {
         let settings = || series.iter().flat_map(|one| &one.records).map(|record| record.settings());
         let (differences, limits) = (limits.differences(settings()), limits.at(settings()));
-        let others: Vec<&str> = labels.iter().filter(|label| !differences.contains(label)).map(String::as_str).collect();
+        let others: Vec<&str> =
+            labels.iter().filter(|label| !differences.contains(label)).map(String::as_str).collect();
         let others = others.join(", ");
         let title = match (others.is_empty(), differences.is_empty()) {
             (true, _) => limits.short(),
@@ -66,7 +72,8 @@ impl<'a> Decision<'a> {
             (false, false) => format!("{}, {others}", limits.short()),
         };
         let advice = Advice::on(series, limits);
-        let candidate = |assessed: &Assessed| Candidate { runs: assessed.runs(series), assessed: assessed.clone() };
+        let candidate =
+            |assessed: &Assessed| Candidate { runs: assessed.runs(series), assessed: assessed.clone() };
         let index = |one: &Assessed| advice.assessed.iter().position(|other| std::ptr::eq(one, other));
         let best = advice.best(Metric::MsgsPerOp);
         let fitted = series.iter().filter_map(|one| {
@@ -113,7 +120,11 @@ impl<'a> Decision<'a> {
 
     pub fn choice(&self) -> Choice<'_, 'a> {
         if let Some(best) = self.best {
-            return if self.is_indifferent { Choice::Indifferent } else { Choice::Best(&self.candidates[best]) };
+            return if self.is_indifferent {
+                Choice::Indifferent
+            } else {
+                Choice::Best(&self.candidates[best])
+            };
         }
         let rank = |one: &Candidate<'_>| {
             let messages = MetricDef::MSGS_PER_OP.spread(one.runs.iter().copied());
@@ -157,7 +168,9 @@ impl<'a> Decision<'a> {
         let is_missing = |metric: &Metric| runs.iter().any(|run| run.is_ok() && metric.of(run).is_none());
         match self.limits().bounds().into_iter().map(|(metric, _)| metric).find(is_missing) {
             Some(metric) => Obstacle::Missing(metric),
-            None if runs.len() < 2 || !runs.iter().all(|run| run.is_result() && is_evidence(run)) => Obstacle::TooFewRuns,
+            None if runs.len() < 2 || !runs.iter().all(|run| run.is_result() && is_evidence(run)) => {
+                Obstacle::TooFewRuns
+            }
             None => Obstacle::TooClose,
         }
     }

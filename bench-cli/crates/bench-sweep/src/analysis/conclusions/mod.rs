@@ -69,7 +69,8 @@ pub fn conclude<'a>(records: &'a [RunRecord], View { axis, fit_range, limits }: 
 
 /// Returns the limits that apply unless the user names any: those of the challenges, if all runs have their settings.
 pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
-    let is_challenge = records.iter().all(|record| Conditions::of(record.settings()) == Conditions::Challenge);
+    let is_challenge =
+        records.iter().all(|record| Conditions::of(record.settings()) == Conditions::Challenge);
     if is_challenge { &Limits::CHALLENGES } else { &[] }
 }
 

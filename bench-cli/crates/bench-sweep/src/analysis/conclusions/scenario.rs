@@ -34,7 +34,8 @@ impl<'a> Scenario<'a> {
             let labels = names.setting_labels(&runs[0].run);
             let mut series = Series::group_runs(&names, runs);
             series.iter_mut().for_each(|one| one.name.clone_from(&one.subject));
-            let decisions = limits.iter().map(|limits| Decision::new(*limits, &series, &labels, curves)).collect();
+            let decisions =
+                limits.iter().map(|limits| Decision::new(*limits, &series, &labels, curves)).collect();
             Scenario { labels, series, decisions }
         };
         groups.into_iter().map(scenario).collect()
@@ -62,7 +63,8 @@ pub(super) fn verdicts<'a>(scenarios: &[Scenario<'a>]) -> HashMap<&'a RunSpec, V
     for Scenario { decisions, .. } in scenarios {
         let Some(first) = decisions.first() else { continue };
         for (index, candidate) in first.candidates().iter().enumerate() {
-            let own: Vec<Verdict> = decisions.iter().map(|one| one.candidates()[index].assessed.verdict).collect();
+            let own: Vec<Verdict> =
+                decisions.iter().map(|one| one.candidates()[index].assessed.verdict).collect();
             verdicts.extend(candidate.runs.iter().map(|record| (&record.run, own.clone())));
         }
     }

@@ -58,8 +58,12 @@ fn without(column: &str, records: &[RunRecord]) -> Vec<RunRecord> {
         cells.remove(index);
         cells.join(",") + "\n"
     };
-    let rows = records.iter().map(|record| line(columns::cells(record, &parameters).map(|cell| cell.text()).collect()));
-    csv_file::parse(&(line(columns::names(&parameters).collect()) + &rows.collect::<String>())).unwrap().records
+    let rows = records
+        .iter()
+        .map(|record| line(columns::cells(record, &parameters).map(|cell| cell.text()).collect()));
+    csv_file::parse(&(line(columns::names(&parameters).collect()) + &rows.collect::<String>()))
+        .unwrap()
+        .records
 }
 
 #[test]
@@ -80,7 +84,10 @@ fn every_measured_column_that_is_missing_stays_empty() {
             let records = without(column.name, &[example(100, 1)]);
             assert_eq!(column.cell(&records[0]), columns::Cell::Empty, "{}", column.name);
             let warnings = conclude(&records, View::new(&LIMITS)).warnings().to_vec();
-            assert!(warnings.iter().all(|one| one.subject == crate::analysis::warning::Subject::Fit), "{warnings:?}");
+            assert!(
+                warnings.iter().all(|one| one.subject == crate::analysis::warning::Subject::Fit),
+                "{warnings:?}"
+            );
         }
     }
 }

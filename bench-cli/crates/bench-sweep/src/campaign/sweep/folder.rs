@@ -210,7 +210,10 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
 /// under another name come from several sweeps, so then all keep their names.
 pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
     let mut labels = HashMap::new();
-    if records.iter().any(|RunRecord { run, .. }| *labels.entry(run.identity()).or_insert(&run.label) != &run.label) {
+    if records
+        .iter()
+        .any(|RunRecord { run, .. }| *labels.entry(run.identity()).or_insert(&run.label) != &run.label)
+    {
         return;
     }
     for record in records {
