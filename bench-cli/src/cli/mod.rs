@@ -12,6 +12,8 @@
 
 pub mod check;
 pub mod compare;
+#[path = "../compat/limit_args.rs"]
+mod limit_args;
 #[doc(hidden)]
 #[path = "../compat/completions.rs"]
 pub mod completions;

@@ -335,6 +335,7 @@ mod tests {
     use bench_sweep::record::Status;
 
     use super::*;
+    use crate::Sweep;
 
     #[test]
     fn a_summary_shows_points_fits_and_failures() {
@@ -355,7 +356,7 @@ mod tests {
         let records =
             [with_nodes(5, 100, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(1))];
         let sheet = points(&Series::group(&records), &[], spread);
-        assert_eq!(sheet.header.last().map(String::as_str), Some("passed"));
+        assert_eq!(sheet.header.last().map(String::as_str), Some("correct"));
         assert_eq!(sheet.rows[0].len(), sheet.header.len());
         let text = text(
             Sweep { records: &records, spec: None, axis: None, limits: &[] },

@@ -239,6 +239,7 @@ impl<'a> HeatMap<'a> {
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::analysis::{Conclusions, FitRange};
     use super::*;
     use crate::compat::heat_map_plot as draw;
     use bench_sweep::examples::{example, with_max};
@@ -256,7 +257,8 @@ mod tests {
             grid.into_iter().flat_map(|(f, t)| [1, 2].map(|n| run(f, t, n))).collect();
         let series = Series::group(&records);
         let limits = &Limits::CHALLENGES[..1];
-        let region = HeatMap::new(&series, 800).region(&limits[0], OUTLINES[0]);
+        let conclusions = Conclusions::from_series(series.clone(), FitRange::ALL, limits);
+        let region = HeatMap::new(&series, 800).region(conclusions.curves(), (0, &limits[0]), OUTLINES[0]);
         assert_eq!(region.cells, BTreeSet::from([(0, 0), (1, 0), (0, 1)]));
         let svg = draw(Content { limits, ..Content::of(&series) }).unwrap();
         for text in [">fanout 2<", ">800<", ">passes 3d<", ">batch timeout (ms)<"] {

@@ -311,6 +311,7 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::analysis::{Conclusions, FitRange};
     use super::*;
 
     use node::StrategyKind;
@@ -350,9 +351,8 @@ mod tests {
         let series = Series::group(&bent);
         let paper = |mm| Page::paper(mm, None, false).unwrap();
         for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
-            let svg =
-                draw(Content { page: page.fitted_to("200..600".parse().unwrap()), ..Content::of(&series) })
-                    .unwrap();
+            let conclusions = Conclusions::from_series(series.clone(), "200..600".parse().unwrap(), &[]);
+            let svg = render(Content { page, ..Content::of(&series) }, conclusions.curves()).unwrap();
             for text in ["max = (1.0", "fitted on 200–600 ms<", "hollow: "] {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
@@ -372,8 +372,9 @@ mod tests {
     fn a_line_is_dashed_only_where_it_is_off() {
         let records = swept(|timeout| if timeout == 200 { 1400 } else { 5 * timeout });
         let series = Series::group(&records);
+        let conclusions = Conclusions::from_series(series.clone(), FitRange::ALL, &[]);
         let parts = |quantile| {
-            let curve = FittedCurve::new(&series[0], quantile, FitRange::ALL);
+            let curve = FittedCurve::new(&series[0], quantile, &conclusions.curves()[0]);
             (curve.solid().collect::<Vec<_>>(), curve.dashed())
         };
         assert_eq!(parts(Quantile::P50), (vec![200.0..1000.0], vec![]));
