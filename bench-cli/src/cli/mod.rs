@@ -12,8 +12,6 @@
 
 pub mod check;
 pub mod compare;
-#[path = "../compat/limit_args.rs"]
-mod limit_args;
 #[doc(hidden)]
 #[path = "../compat/completions.rs"]
 pub mod completions;
@@ -22,6 +20,8 @@ mod container;
 pub mod doctor;
 mod flags;
 mod gate;
+#[path = "../compat/limit_args.rs"]
+mod limit_args;
 mod manual;
 pub mod merge;
 mod output;

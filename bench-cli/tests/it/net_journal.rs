@@ -143,7 +143,7 @@ fn a_sweep_under_maelstrom_has_routes_and_lateness() {
     let sweep = |flags: &str| {
         let args = format!(
             "sweep --engine maelstrom --maelstrom ./replay --node-count 7 --rate 20 --time-limit 15 --latency 50 \
-             --batch-timeout 100 --repetitions 1 --keep none --force --out out {flags} --bin"
+             --batch-timeout 100 --repetitions 1 --keep none --force --out out -v {flags} --bin"
         );
         let args: Vec<&str> = args.split_whitespace().collect();
         let output = place.bench(&args).arg(cat()).env("PATH", tools()).output().unwrap();
@@ -154,7 +154,7 @@ fn a_sweep_under_maelstrom_has_routes_and_lateness() {
     let (said, routes, lateness) = sweep("");
     assert!(said.contains("3 hops"), "{said}");
     assert!(routes.contains(",3,420,164,3,6910,164,0,n2 n0 n1 n4,414,0,412,gossip_ok,"), "{routes}");
-    assert_eq!(lateness, (Some(true), Some(17_116)));
+    assert_eq!(lateness, (Some(false), Some(17_116)));
     assert_eq!(sweep("--latency-dist uniform").2, (None, None));
 
     fs::write(place.path("run/net-journal/12.fressian"), "").unwrap();

@@ -55,9 +55,9 @@ fn encoded_values_are_never_guessed() {
     let Some(place) = chain() else { return };
     for encoding in ["bits", "range"] {
         let sweep = format!(
-            "sweep --engine simulated {CHAIN} --batch-timeout none --repetitions 1 --out o --force -- {encoding}"
+            "sweep --engine simulated {CHAIN} --batch-timeout none --repetitions 1 --out o --force -v -- {encoding}"
         );
-        for text in [said(&place, &sweep), said(&place, "plot o -o o.svg")] {
+        for text in [said(&place, &sweep), said(&place, "plot o -o o.svg -v")] {
             assert!(text.contains("Values cannot be followed, since") && !text.contains(" hop"), "{text}");
         }
     }
@@ -71,8 +71,12 @@ fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
         format!("--bin {} -- --strategy tree --batch-timeout {{batch_timeout}}", built_node().display());
     for node in ["--strategy tree", &program] {
         let text = said(&place, &format!("{sweep} --out out {node}"));
-        assert!(text.contains("The median value takes 3 hops and ") && !text.contains("last node"), "{text}");
-        assert!(text.contains("Half of the messages carry no value (broadcast_internal_ok)."), "{text}");
+        assert!(text.contains("a typical value makes 3 hops (") && !text.contains("last node"), "{text}");
+        let summary = fs::read_to_string(place.path("out/summary.md")).unwrap();
+        assert!(
+            summary.contains(r"Half of the messages carry no value (broadcast\_internal\_ok)."),
+            "{summary}"
+        );
         let record = &place.records()[0];
         let mut table = csv::Reader::from_path(place.path("out/routes.csv")).unwrap();
         let row: std::collections::HashMap<String, String> = table.deserialize().next().unwrap().unwrap();

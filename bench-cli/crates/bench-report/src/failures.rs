@@ -168,11 +168,11 @@ mod tests {
         assert_eq!(
             ok_rates(&Series::group(&records)),
             [
-                "3 of 4 runs passed, 1 of them after a retry",
-                "hub 200 ms: 1 of 2 runs passed",
-                "hub 300 ms: 1 of 1 run passed, 1 of them after a retry",
+                "3 of 4 runs correct, 1 of them after a retry",
+                "hub 200 ms: 1 of 2 runs correct",
+                "hub 300 ms: 1 of 1 run correct, 1 of them after a retry",
             ]
         );
-        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs passed"]);
+        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs correct"]);
     }
 }

@@ -99,7 +99,8 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
                     max: ms(201 + batch_timeout_ms),
                 }),
                 operation_latencies: Some(StableLatencies {
-                    p0: ms(0),
+                    // `sweep.csv` has no column for it.
+                    p0: Duration::MAX,
                     p50: ms(1),
                     p95: ms(2),
                     p99: ms(3),

@@ -159,7 +159,7 @@ fn the_default_sweep_prints_at_most_250_words() {
     let lines = said.lines().filter(|line| !line.contains(" INFO ")).map(shown);
     let words = lines.flat_map(str::split_whitespace).count();
     assert!(
-        words <= 250 && said.contains("The median value takes 2 hops") && !said.contains("#1: ok"),
+        words <= 250 && said.contains("a typical value makes 2 hops") && !said.contains("#1: ok"),
         "{words} words: {said}"
     );
 }
@@ -208,8 +208,10 @@ fn output_that_cannot_be_written_is_an_error() {
     let place = Place::new();
     assert!(crate::common::small_sweep(&place, "s", &[]).status.success());
     let node = crate::common::built_node();
-    let test =
-        format!("test --node-count 1 --time-limit 1 --recovery 1 --format junit --bin {}", node.display());
+    let test = format!(
+        "test -w broadcast --node-count 1 --time-limit 1 --recovery 1 --format junit --bin {}",
+        node.display()
+    );
     for (command, status) in [("compare s s --format json", 1), ("--help", 1), ("help", 1), (&test, 255)] {
         let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
         let output = place.bench(&command.split(' ').collect::<Vec<_>>()).stdout(full).output().unwrap();

@@ -31,11 +31,11 @@ fn one_line_is_drawn_printed_and_exported() {
     );
     let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
-    for text in ["max = (2.000 ± 0.014) · timeout + (1 ± 6) ms", "fitted on 200–500 ms"] {
+    for text in ["max = (2.000 ± 0.012) · timeout + (1 ± 5) ms", "fitted on 200–500 ms"] {
         assert!(said.contains(text) && read("latency-fit.svg").contains(text), "{text}\n{said}");
     }
     let summary = read("summary.md");
-    let row = summary.lines().find(|line| line.starts_with("| hub | max | 2.000 ± 0.014 |")).unwrap();
+    let row = summary.lines().find(|line| line.starts_with("| hub | max | 2.000 ± 0.012 |")).unwrap();
     assert!(row.ends_with("| 200–500 | yes | 8 |"), "{row}");
     let fits = read("fits.csv");
     assert!(

@@ -156,7 +156,8 @@ fn the_report_works_in_a_browser_without_console_errors() {
     assert_eq!(seen["sorted"][1], serde_json::json!(texts(&timeouts)));
     assert_eq!(seen["sorted"][2][0], "hub");
     assert_eq!(seen["wider"], false, "the page scrolls sideways");
-    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 9]));
+    // With lost messages, there is no breakdown of the latency.
+    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 8]));
 }
 
 #[test]
@@ -183,7 +184,7 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
         &format!("--print-to-pdf={}", paper.display()),
     ];
     let (document, _) = opened_with(&chromium, &format!("file://{}", read.display()), &flags);
-    assert!(between(&document, "data-seen=\"", "\"").ends_with(" max passed 3d 3e"));
+    assert!(between(&document, "data-seen=\"", "\"").ends_with(" max correct 3d 3e"));
 
     // Plots cover most of the screenshot, so they must be dark, too.
     let screen = Pixmap::load_png(screen).unwrap();

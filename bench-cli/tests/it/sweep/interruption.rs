@@ -219,7 +219,7 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
     for (case, ended, attempts) in [("unheard", Status::Ok, 2), ("silent", Status::Invalid, 1)] {
         let place = Place::new();
         let output = place
-            .sweep(&["--batch-timeouts", "50", "--repetitions", "1", "--node-count", "3"])
+            .sweep(&["--batch-timeouts", "50", "--repetitions", "1", "--node-count", "3", "-v"])
             .env("FAKE_50", case)
             .env("FAKE_STARTED", place.path("started"))
             .output()
@@ -233,8 +233,8 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
         );
         let said = common::stdout(&output);
         let rate = match case {
-            "unheard" => "1 of 1 run passed, 1 of them after a retry",
-            _ => "0 of 1 run passed",
+            "unheard" => "1 of 1 run correct, 1 of them after a retry",
+            _ => "0 of 1 run correct",
         };
         assert!(said.contains(rate), "{said}");
     }

@@ -27,7 +27,7 @@ fn a_second_signal_interrupts_the_drawing_of_plots() {
     let pid = again.id().to_string();
     let interrupt = || Command::new("kill").args(["-INT", &pid]).status().unwrap();
     let mut said = BufReader::new(again.stdout.take().unwrap()).lines().map(Result::unwrap);
-    assert!(said.any(|line| line.ends_with(" runs passed")));
+    assert!(said.any(|line| line.ends_with("Times are in ms.")));
     assert!(interrupt().success());
     let mut noted = BufReader::new(again.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(noted.any(|line| line.contains("press Ctrl-C again")));
@@ -73,7 +73,11 @@ fn a_page_of_20000_runs_stays_small() {
     fs::write(&csv, format!("{names}\n{}", repeated.collect::<String>())).unwrap();
     let output = bench_cli().args(["plot", "out"]).current_dir(place.path()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(String::from_utf8_lossy(&output.stdout).contains(" 20000 of 20000 runs passed"));
+    assert!(
+        fs::read_to_string(place.path().join("out/summary.md"))
+            .unwrap()
+            .contains("20000 of 20000 runs correct")
+    );
     for entry in fs::read_dir(place.path().join("out")).unwrap() {
         let (name, length) = entry.map(|one| (one.file_name(), one.metadata().unwrap().len())).unwrap();
         assert!(name == "sweep.csv" || length < 5_000_000, "{name:?} has {length} bytes");

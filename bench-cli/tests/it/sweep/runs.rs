@@ -44,14 +44,14 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
         assert!(fs::metadata(place.path("out").join(name)).unwrap().len() > 10_000, "{name}");
     }
     let said = stdout(&output);
-    assert!(said.contains("max = (4.5417 ± 0.0009) · timeout + (342.0 ± 0.4) ms"), "{said}");
+    assert!(said.contains("max = (4.54 ± 0.26) · timeout + (340 ± 130) ms"), "{said}");
     // Commands are not wrapped.
     let mut prose = said.lines().filter(|line| !line.starts_with("next: "));
     assert!(said.lines().count() < 24 && prose.all(|line| line.chars().count() <= 100), "{said}");
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());
     // The expected fit was computed with Python's statistics.linear_regression.
     let max = said.lines().rfind(|line| line.split_whitespace().nth(1) == Some("max")).unwrap();
-    assert!(max.contains("4.5417 ±") && max.contains("342.0 ±") && max.contains("0.9951"), "{max}");
+    assert!(max.contains("4.54 ± 0.26") && max.contains("340 ± 130") && max.contains("0.9951"), "{max}");
     // Standard error is not a terminal here: progress is one line for each run.
     assert_eq!(stderr(&output).lines().filter(|line| line.starts_with('[')).count(), 12);
 }
@@ -298,7 +298,9 @@ fn a_label_names_the_series_everywhere() {
         assert!(text(name).contains("my node, v2"), "{name}");
     }
     // Changing the label does not repeat any run.
-    let again = place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).output().unwrap();
+    let kept = place.sweep(&args[..4]).output().unwrap();
+    assert!(stdout(&kept).contains("\n my node, v2 "), "{}", stdout(&kept));
+    let again = place.sweep(&args[..4]).args(["--label", "cat"]).output().unwrap();
     assert!(stderr(&again).contains("all 4 runs are done already"), "{}", stderr(&again));
     assert!(stdout(&again).contains("\n cat "), "{}", stdout(&again));
     let labelled = place.sweep(&args).args(["--out", "other"]).output().unwrap();

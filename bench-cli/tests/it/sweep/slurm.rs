@@ -222,7 +222,7 @@ fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
     let output = sweep.wait_with_output().unwrap();
     assert!(output.status.success(), "{said}{}", cluster.log());
     assert!(said.contains("[4/4] relay "), "{said}");
-    assert!(stdout(&output).contains("4 of 4 runs passed"), "{}", stdout(&output));
+    assert!(stdout(&output).matches(" 2/2").count() == 2, "{}", stdout(&output));
     let rows = cluster.check_rows();
     let hosts: BTreeSet<&str> = rows.iter().map(|row| row.measured.host.as_str()).collect();
     assert_eq!(hosts, BTreeSet::from(NODES));

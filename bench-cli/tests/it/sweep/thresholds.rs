@@ -8,14 +8,14 @@ fn thresholds_decide_the_exit_status() {
     for (flags, status, said) in [
         (&["--fail-if", "msgs_per_op > 1000"][..], 0, "passed: msgs_per_op > 1000 holds nowhere"),
         (&["--fail-if", "msgs_per_op > 0.001"], 3, "FAILED, since msgs_per_op > 0.001 holds:"),
-        (&["--fail-if", "stable_max_ms>1"], 3, "hub, 400 ms, median: stable_max_ms is "),
-        (&["--fail-if", "every:stable_max_ms > 1"], 3, "hub, 50 ms, repetition 2: stable_max_ms is "),
+        (&["--fail-if", "stable_max_ms>1"], 3, " in hub at 400 ms (median of 2 runs)"),
+        (&["--fail-if", "every:stable_max_ms > 1"], 3, " in run 2 of hub at 50 ms"),
         (
             &["--fail-if", "msgs_per_op > 1000", "--fail-if", "every:status == ok"],
             3,
             "FAILED, since every:status == ok holds:",
         ),
-        (&["--max-latency", "1ms"], 0, "4 of 4 runs passed\nmax < 1 ms: no measured configuration passes\n"),
+        (&["--max-latency", "1ms"], 0, "\nmax < 1 ms: no measured configuration passes\n"),
         (&["--max-latency", "1ms", "--fail-if", "unmet"], 3, "no configuration meets max < 1 ms"),
         (&["--max-latency", "9s", "--fail-if", "unmet"], 0, "passed: a configuration meets the limits"),
         (&["--fail-if", "timer_p99_us > 1"], 3, "no run has a value of timer_p99_us"),

@@ -239,9 +239,9 @@ impl<'a> HeatMap<'a> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::{Conclusions, FitRange};
     use super::*;
     use crate::compat::heat_map_plot as draw;
+    use bench_sweep::analysis::{Conclusions, FitRange};
     use bench_sweep::examples::{example, with_max};
     use bench_test::options::value::Value;
 

@@ -311,8 +311,8 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::{Conclusions, FitRange};
     use super::*;
+    use bench_sweep::analysis::{Conclusions, FitRange};
 
     use node::StrategyKind;
 
@@ -421,7 +421,7 @@ mod tests {
         let failed = failed(400, 1, Status::TimedOut);
         let records = [example(50, 1), example(100, 1), failed, of_strategy(StrategyKind::Tree, 50)];
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
-        assert!(svg.contains("hub (2 of 3 runs passed)") && svg.contains("tree (1 run)"));
+        assert!(svg.contains("hub (2 of 3 runs correct)") && svg.contains("tree (1 run)"));
         assert!(svg.contains("a fit needs at least 3 usable runs; there are 2"));
     }
 

@@ -294,10 +294,10 @@ mod tests {
         let records = [run(50, 1, 1.0), run(50, 2, 3.0), run(50, 3, 1.5), run(100, 1, 2.5)];
         let crossings = parsed("msgs_per_op > 2").crossings(&records);
         assert_eq!(crossings.len(), 1, "{crossings:?}");
-        assert!(crossings[0].ends_with("100 ms, median: msgs_per_op is 2.5"), "{crossings:?}");
+        assert_eq!(crossings[0], "msgs_per_op is 2.5 in hub at 100 ms (median of 1 run)");
         let crossings = parsed("every:msgs_per_op > 2").crossings(&records);
         assert_eq!(crossings.len(), 2, "{crossings:?}");
-        assert!(crossings[0].ends_with("50 ms, repetition 2: msgs_per_op is 3"), "{crossings:?}");
+        assert_eq!(crossings[0], "msgs_per_op is 3 in run 2 of hub at 50 ms");
         assert!(parsed("msgs_per_op > 2.5").crossings(&records).is_empty());
         assert_eq!(parsed("msgs_per_op >= 2.5").crossings(&records).len(), 1);
     }
@@ -307,7 +307,7 @@ mod tests {
         let records = [run(50, 1, 1.0), failed(50, 2, Status::Crashed)];
         assert!(parsed("msgs_per_op > 2").crossings(&records).is_empty());
         let crossings = parsed("every:status != ok").crossings(&records);
-        assert!(crossings.len() == 1 && crossings[0].ends_with("status is crashed"), "{crossings:?}");
+        assert_eq!(crossings, ["status is crashed in run 2 of hub at 50 ms"]);
     }
 
     #[test]

@@ -416,7 +416,7 @@ mod tests {
         };
         let warnings = messages(&shifted(0.0));
         assert_eq!(warnings.len(), 1, "{warnings:?}");
-        assert!(warnings[0].contains("int(os.environ[\"BATCH_TIMEOUT_MS\"]) / 1000"), "{warnings:?}");
+        assert!(warnings[0].contains("does the node read BATCH_TIMEOUT_MS?"), "{warnings:?}");
         let advice = |change: fn(&mut RunRecord, u64)| {
             let change =
                 |record: RunRecord| record.with(|record| change(record, record.batch_timeout_ms().unwrap()));

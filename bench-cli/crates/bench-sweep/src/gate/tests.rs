@@ -201,9 +201,12 @@ fn missing_values_are_named() {
         &on_a_par(&steady("old"), &blank),
         "undecided: passed runs of new lack median and p95 and max",
     );
-    assert_says(&held_to(&blank, "stable_max_ms > 900"), "undecided: stable_max_ms is empty in 1 passed run");
+    assert_says(
+        &held_to(&blank, "stable_max_ms > 900"),
+        "undecided: stable_max_ms is empty in 1 correct run",
+    );
     blank.records.iter_mut().for_each(|record| record.metrics_mut().stable = None);
-    assert_says(&held_to(&blank, "unmet"), "fail");
+    assert_says(&held_to(&blank, "unmet"), "undecided: max is missing for hub at 100 ms");
 }
 
 #[test]
@@ -369,7 +372,7 @@ fn unmet_names_the_settings_that_unmet_anywhere_fails_on() {
     );
     assert_says(
         &held_to(&two_networks(), "unmet-anywhere"),
-        "unmet-anywhere holds:\n  no configuration meets max < 350 ms at ",
+        "fail: unmet-anywhere holds:\n  no configuration meets max < 350 ms at ",
     );
     assert!(matches!(held_to(&steady("new"), "unmet-anywhere"), Gate::Pass(_)));
 }
@@ -381,7 +384,10 @@ fn a_missing_limited_metric_leaves_unmet_undecided() {
     for condition in ["unmet", "unmet-anywhere"] {
         assert!(matches!(held_to(&sweep, condition), Gate::Undecided(_)), "{condition}");
     }
-    assert_says(&held_to(&sweep, "max > 600"), "max > 600 cannot be checked: no run has a value of max");
+    assert_says(
+        &held_to(&sweep, "max > 600"),
+        "fail: max > 600 cannot be checked: no run has a value of max",
+    );
 }
 
 #[test]
@@ -392,5 +398,8 @@ fn a_heading_means_what_the_table_shows_in_every_workload() {
         record.metrics_mut().stable = None;
     }
     assert!(matches!(held_to(&echo, "max > 500"), Gate::Pass(_)));
-    assert_says(&held_to(&echo, "Max > 3"), "max is 4 ms in hub at 100 ms (median of 3 runs)");
+    assert_says(
+        &held_to(&echo, "Max > 3"),
+        "fail: max > 3 holds:…max is 4 ms in hub at 100 ms (median of 3 runs)",
+    );
 }
