@@ -31,11 +31,9 @@ var (
 	outbox = map[string]map[int]bool{} // for each peer, the values to send to it
 )
 
+const batchTimeout = 200 * time.Millisecond
+
 func main() {
-	batchTimeout, err := time.ParseDuration(os.Getenv("BATCH_TIMEOUT_MS") + "ms")
-	if err != nil {
-		batchTimeout = 200 * time.Millisecond
-	}
 	go func() {
 		for range time.Tick(batchTimeout) {
 			flush()

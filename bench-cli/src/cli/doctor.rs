@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bench_harness::settings::{NodeCommand, Settings, WorkloadKind};
-use bench_sweep::campaign::sweep::ensure_runnable;
+use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
@@ -78,16 +78,18 @@ fn adapted(arg: Arg) -> Arg {
 pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
-    let Description { file, build, .. } =
-        args.description.merged(&args.settings, &args.limits, &args.build)?;
+    let mut description = args.description.merged(&args.settings, &args.limits, &args.build)?;
+    let kept = args.description.open_node(&mut description, is_quiet)?;
+    let Description { file, build, .. } = description;
     let engine = flags.clock.engine().unwrap_or(file.engine);
     let has_workload = file.parameters.contains_key("workload");
     let out = if args.place.given() { args.place.directory("sweep")? } else { "results".into() };
-    BuildArgs { command: build.command }.run(is_quiet)?;
+    BuildArgs { command: build.command.filter(|_| build.source.is_none()) }.run(is_quiet)?;
     let spec = resolved(&file, engine)?;
     let run = spec.first_run()?;
     let workload = has_workload.then_some(run.settings.workload);
-    let mut findings = runtime.block_on(check_node(run, workload));
+    kept.build(std::slice::from_ref(&run))?;
+    let mut findings = runtime.block_on(check_node(run, &kept, workload));
     if let Some(started) = findings.first_mut() {
         runtime.block_on(node::suggest_format(started, &spec, &flags.programs()?));
     }
@@ -126,11 +128,11 @@ fn resolved(file: &SpecFile, engine: Option<EngineKind>) -> anyhow::Result<Sweep
     }
 }
 
-async fn check_node(run: RunSpec, workload: Option<WorkloadKind>) -> Vec<Finding> {
+async fn check_node(run: RunSpec, kept: &KeptNode, workload: Option<WorkloadKind>) -> Vec<Finding> {
     // The checks need a process, even for the bundled node, which the simulated engine runs in-process.
     let run = RunSpec { engine: EngineKind::Embedded, ..run };
     let command = Programs::of_process().context("cannot find the program bench-cli");
-    match command.and_then(|programs| programs.unchecked_node_command(&run)) {
+    match command.and_then(|programs| kept.command(&programs, &run)) {
         Ok(command) => {
             let started = node::check(&command, run.settings.node_count).await;
             let workload = workload.filter(|_| !started.is_fault());

@@ -15,14 +15,13 @@ use bench_report::advice::Described;
 use bench_sweep::analysis::advice::{Assessed, PROOF, describe};
 
 use bench_sweep::analysis::{Advice, Metric, Series, Warning};
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, StoredSweep};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, Options, StoredSweep};
 use bench_sweep::campaign::tune;
 use bench_sweep::campaign::tune::{
     Budget, Edge, Ending, Recommendation, Scenario, Searches, TuneResult, TuneSpec,
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::description::Build;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -171,12 +170,16 @@ const MAX_ADVICE_ROWS: usize = 6;
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
-    description::build(&args.build, args.dry_run, args.runs.verbosity.quiet)?;
+    description::build(
+        &args.description.build_in_place(&args.build),
+        args.dry_run,
+        args.runs.verbosity.quiet,
+    )?;
     let existing = if args.force { Existing::Replace } else { Existing::Resume };
-    let (spec, build) = args.spec(&directory, existing)?;
+    let (spec, node) = args.spec(&directory, existing)?;
     let commands = Commands::new(std::env::args_os(), &directory);
     artifacts::ensure_no_foreign_files(&directory)?;
-    let options = args.runs.options(&directory, existing, &args.description.engine, build, STOPPING)?;
+    let options = args.runs.options(&directory, existing, &args.description.engine, node, STOPPING)?;
     let given = args.given_sweep(&directory)?;
     if args.dry_run {
         if let Some(given) = &given {
@@ -230,6 +233,13 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         }
         print_tally(found, given.as_ref());
         print_answer(found, &scenario.spec, &directory, args.runs.extent());
+        if let Some((source, best)) = options.kept_node.source().zip(found.recommended.as_ref()) {
+            let qualifier = Some(scenario.flags.clone()).filter(|flags| !flags.is_empty());
+            outln!(
+                "  {}",
+                output::patch::write(source, &best.sweep.first_run()?, &directory, qualifier.as_deref())?
+            );
+        }
     }
     if found.iter().all(|(_, found)| found.recommended.is_some()) {
         return Ok(ExitCode::SUCCESS);
@@ -254,14 +264,19 @@ impl TuneArgs {
         folder.map(|folder| StoredSweep::read(&folder)).transpose()
     }
 
-    fn spec(&self, directory: &Path, existing: Existing) -> anyhow::Result<(TuneSpec, Build)> {
+    fn spec(&self, directory: &Path, existing: Existing) -> anyhow::Result<(TuneSpec, KeptNode)> {
         let mut resumed = Resumed::read(&[directory], existing)?;
         // A search has one set of limits, so it cannot keep several of a sweep in its folder.
         if let Some(stored) = resumed.description.as_mut().filter(|stored| stored.file.limits.len() > 1) {
             stored.file.limits.clear();
         }
-        let Request { mut description, engine_reason, rebuild } =
-            self.description.request(&self.settings, &self.limits, &self.build, resumed)?;
+        let Request { mut description, node, engine_reason, rebuild } = self.description.request(
+            &self.settings,
+            &self.limits,
+            &self.build,
+            resumed,
+            self.runs.verbosity.quiet,
+        )?;
         let file = &mut description.file;
         let limits: Limits = match file.limits.as_slice() {
             [] => DEFAULT_LIMIT.parse().map_err(anyhow::Error::msg)?,
@@ -285,12 +300,12 @@ impl TuneArgs {
         add_default_search_space(file, &limits);
         let mut sweep = self.description.complete(&description, usage::random_seed())?;
         description::build(&rebuild, self.dry_run, self.runs.verbosity.quiet)?;
-        self.description.engine.probe_node(&mut sweep, engine_reason)?;
+        self.description.engine.probe_node(&mut sweep, &node, engine_reason)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new("--runs 1 is not enough for a check; give at least 2"));
         }
         let budget = self.time.map(Budget::Time).or(self.budget);
-        Ok((TuneSpec { sweep, limits, minimize: self.minimize, budget }, description.build))
+        Ok((TuneSpec { sweep, limits, minimize: self.minimize, budget }, node))
     }
 }
 

@@ -30,6 +30,8 @@ mod routes;
 mod serve;
 mod simulate;
 mod soak;
+#[cfg(simulated)]
+mod source;
 mod statistical;
 mod sweep;
 mod test;

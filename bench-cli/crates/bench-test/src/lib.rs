@@ -28,7 +28,7 @@
 //! 8. [`runner`] (the event loop of one run)
 //! 9. [`challenge`] (settings and limits of Gossip Glomers)
 //! 10. [`suite`] (the test loop, and the report of each run)
-//! 11. [`search`] (draws runs until one fails, then shrinks it)
+//! 11. [`search`] (draws runs until one fails, then shrinks it), `source` (builds a node with other constants)
 //! 12. [`flags`] (the command lines of `test` and `soak`)
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
@@ -58,6 +58,8 @@ pub mod routes;
 pub mod runner;
 pub mod search;
 pub mod signals;
+#[doc(hidden)]
+pub mod source;
 pub mod spacing;
 pub mod stack_trace;
 pub mod store;

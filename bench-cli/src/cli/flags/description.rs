@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
-use bench_sweep::campaign::sweep::{Existing, folder};
-use bench_sweep::spec::description::{Build, Description};
+use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
+use bench_sweep::spec::description::{Build, Description, SourceTable};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args::SettingsArgs;
-use bench_test::flags::shared::{BuildArgs, LaunchArgs};
+use bench_test::flags::shared::{BuildArgs, LaunchArgs, SourceArgs};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
@@ -22,7 +22,7 @@ use node::StrategyKind;
 use super::display::AxisArgs;
 use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
-use super::{challenges, no_effect};
+use super::{challenges, no_effect, source};
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]
@@ -70,7 +70,7 @@ pub struct DescriptionArgs {
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
     /// Bundled node: hub, direct or the baseline tree
-    #[arg(long, value_name = "LIST", conflicts_with = "bin", value_delimiter = ',', action = ArgAction::Set)]
+    #[arg(long, value_name = "LIST", conflicts_with_all = ["bin", "source"], value_delimiter = ',', action = ArgAction::Set)]
     #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,
     #[command(flatten)]
@@ -83,6 +83,8 @@ pub struct NodeArgs {
 /// The flags that say how to start the user's node.
 #[derive(Clone, Debug, Args)]
 struct ProgramArgs {
+    #[command(flatten)]
+    source: SourceArgs,
     /// Your node, a program [default: the bundled node]
     ///
     /// It speaks Maelstrom's protocol on its standard input and output.
@@ -117,7 +119,7 @@ pub(crate) fn strategies_help(default: &str) -> String {
 impl ProgramArgs {
     /// Converts these flags into the node table of a `sweep.toml`.
     fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
-        let ProgramArgs { bin, launch: LaunchArgs { node_args, node_env }, trailing_args } = self;
+        let ProgramArgs { source, bin, launch: LaunchArgs { node_args, node_env }, trailing_args } = self;
         let invalid =
             |flag: &str, error: anyhow::Error| UsageError::new(format!("invalid {flag}: {error:#}"));
         let args = node_args.as_deref().map(ArgsTemplate::from_str).transpose();
@@ -128,7 +130,7 @@ impl ProgramArgs {
         }
         let env = node_env.iter().map(|(name, value)| EnvTemplate::from_str(&format!("{name}={value}")));
         let env = env.collect::<Result<_, _>>().map_err(|error| invalid("--node-env", error))?;
-        Ok(NodeTable { bin: bin.clone(), label, args, env })
+        Ok(NodeTable { bin: source.source.clone().or(bin.clone()), label, args, env })
     }
 }
 
@@ -172,6 +174,7 @@ impl Resumed {
 /// What a command asks for, before the defaults are filled in.
 pub(crate) struct Request {
     pub description: Description,
+    pub node: KeptNode,
     pub engine_reason: EngineReason,
     /// The build command of `--spec`, if the sweep is new and has no `--build`. A resumed sweep must keep the program
     /// that it began with.
@@ -186,13 +189,16 @@ impl DescriptionArgs {
         limits: &LimitArgs,
         build: &BuildArgs,
         resumed: Resumed,
+        is_quiet: bool,
     ) -> anyhow::Result<Request> {
         let mut description = self.merged(settings, limits, build)?;
-        let is_rebuilt = build.command.is_none() && resumed.description.is_none();
+        let is_rebuilt =
+            build.command.is_none() && resumed.description.is_none() && description.build.source.is_none();
         let command = description.build.command().filter(|_| is_rebuilt).map(str::to_owned);
         if let Some(stored) = resumed.description {
             description = description.resuming(stored);
         }
+        let node = self.open_node(&mut description, is_quiet)?;
         let file = &description.file;
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, engine_reason) =
@@ -201,7 +207,32 @@ impl DescriptionArgs {
             self.warn_of_ignored_flags(&spec, settings);
         }
         description.file.engine = Some(engine);
-        Ok(Request { description, engine_reason, rebuild: BuildArgs { command } })
+        Ok(Request { description, node, engine_reason, rebuild: BuildArgs { command } })
+    }
+
+    /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
+    pub(crate) fn open_node(
+        &self,
+        description: &mut Description,
+        is_quiet: bool,
+    ) -> anyhow::Result<KeptNode> {
+        source::open(description, &self.node.program.source.vary, is_quiet)
+    }
+
+    /// Returns `build`, unless it belongs to a source, which is built in copies of the user's folder.
+    pub(crate) fn build_in_place(&self, build: &BuildArgs) -> BuildArgs {
+        let ProgramArgs { source, bin, .. } = &self.node.program;
+        let is_inherited =
+            || bin.is_none() && self.described().is_ok_and(|described| described.build.source.is_some());
+        BuildArgs { command: build.command.clone().filter(|_| source.source.is_none() && !is_inherited()) }
+    }
+
+    fn described(&self) -> anyhow::Result<Description> {
+        match &self.spec {
+            Some(path) if path.is_dir() => Description::read(&path.join(SPEC_FILE)),
+            Some(path) => Description::read(path),
+            None => Ok(Description::default()),
+        }
     }
 
     /// Lays `--challenge` over `--spec`, and the other flags over both, except those for the engine.
@@ -211,11 +242,7 @@ impl DescriptionArgs {
         limits: &LimitArgs,
         build: &BuildArgs,
     ) -> anyhow::Result<Description> {
-        let described = match &self.spec {
-            Some(path) if path.is_dir() => Description::read(&path.join(SPEC_FILE))?,
-            Some(path) => Description::read(path)?,
-            None => Description::default(),
-        };
+        let described = self.described()?;
         let challenge = self.challenge.clone().unwrap_or_default().into();
         let flags = self.flags(settings, limits, build)?;
         let merged = described.clone().overlaid(challenge).overlaid(flags.clone());
@@ -232,7 +259,11 @@ impl DescriptionArgs {
         // `request` has chosen the engine, so `Embedded` is not used.
         let spec = description.resolve(EngineKind::Embedded, default_seed);
         let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
-        if let Some(described) = self.spec.as_ref().filter(|_| self.node.program.bin.is_none()) {
+        if let Some(described) = self
+            .spec
+            .as_ref()
+            .filter(|_| self.node.program.bin.is_none() && self.node.program.source.source.is_none())
+        {
             ensure_same_working_directory(&spec, described)?;
         }
         Ok(spec)
@@ -297,7 +328,12 @@ impl DescriptionArgs {
             ..SpecFile::default()
         };
         let order = own.iter().map(|(name, _)| name.clone()).collect();
-        Ok(Description { file, build: Build { command: build.command.clone() }, order })
+        let source = program
+            .source
+            .source
+            .as_ref()
+            .map(|_| SourceTable { bin: program.bin.clone(), vary: Vec::new() });
+        Ok(Description { file, build: Build { command: build.command.clone(), source }, order })
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
-use bench_sweep::campaign::sweep::ensure_runnable;
+use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
 use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
@@ -103,12 +103,18 @@ impl EngineArgs {
     /// cannot. Returns the reason for the final choice of engine.
     ///
     /// Fails instead of switching if `--engine simulated` was given, or a setting needs simulated time.
-    pub(crate) fn probe_node(&self, spec: &mut SweepSpec, chosen: EngineReason) -> anyhow::Result<String> {
+    pub(crate) fn probe_node(
+        &self,
+        spec: &mut SweepSpec,
+        node: &KeptNode,
+        chosen: EngineReason,
+    ) -> anyhow::Result<String> {
         if spec.backend() != Backend::Runner(ClockKind::Simulated) {
             return Ok(chosen.text);
         }
         let run = spec.first_run()?;
-        let node = self.programs()?.unchecked_node_command(&run)?;
+        node.build(std::slice::from_ref(&run))?;
+        let node = node.command(&self.programs()?, &run)?;
         let probed = match chosen.source {
             // Skip the probe, because a resumed sweep cannot switch engines. If the node cannot be simulated,
             // each run falls back to real time on its own.

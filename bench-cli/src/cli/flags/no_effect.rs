@@ -53,7 +53,8 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
         Some(args) => errln!("warning: --bin does not get the bundled node's arguments of --spec: {args}"),
         None => {}
     }
-    for lost in file.node.env.iter().filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
+    let own = file.node.env.iter().filter(|old| old.name() != bench_test::options::usage::SOURCE_VARIABLE);
+    for lost in own.filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
         let flag = shell::quote(&lost.to_string()).into_owned();
         errln!("warning: a variable of --spec is dropped; to keep it, add --node-env {flag}");
     }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use bench_sweep::campaign::sweep::{Existing, Keep, KeptNode, Options};
 use bench_sweep::spec::SweepSpec;
-use bench_sweep::spec::description::Build;
 use bench_test::flags::settings_args::positive;
 use bench_test::flags::shared::VerbosityArgs;
 use bench_test::options::durations;
@@ -100,7 +99,7 @@ impl RunArgs {
         directory: &Path,
         existing: Existing,
         engine: &EngineArgs,
-        build: Build,
+        kept_node: KeptNode,
         notice: &'static str,
     ) -> anyhow::Result<Options> {
         Ok(Options {
@@ -110,7 +109,7 @@ impl RunArgs {
             keep: self.keep,
             preflight: !self.skip_preflight,
             programs: engine.programs()?,
-            kept_node: KeptNode::from_build(build),
+            kept_node,
             stop: signals::listen(notice).context("cannot handle signals")?,
             ..Options::new(directory)?
         })

@@ -51,7 +51,15 @@ fn is_plot(name: &str) -> bool {
 }
 
 fn is_artifact(name: &str) -> bool {
-    is_plot(name) || OTHERS.contains(&name)
+    is_plot(name) || is_patch(name) || OTHERS.contains(&name)
+}
+
+fn is_patch(name: &str) -> bool {
+    name == "best.patch" || name.starts_with("best-") && name.ends_with(".patch")
+}
+
+pub(super) fn remove_patches(folder: &Path) -> anyhow::Result<()> {
+    remove_matching(folder, is_patch)
 }
 
 /// Returns whether `path` is a [`BENCHMARK`] file that bench-cli wrote. The name alone does not tell, since users'

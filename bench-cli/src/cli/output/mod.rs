@@ -4,6 +4,7 @@ pub mod artifacts;
 pub mod files;
 pub mod invocation;
 pub mod live;
+pub(crate) mod patch;
 pub mod progress;
 mod ticker;
 
@@ -17,6 +18,7 @@ use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use bench_test::output::{terminal, wrap};
+use bench_test::source::Source;
 use bench_test::{out, outln};
 
 use self::files::{Outputs, write_all};
@@ -39,6 +41,18 @@ pub fn write_reports(
     formats: &FormatArgs,
     plots: Plots,
 ) -> anyhow::Result<()> {
+    write_reports_for(ended, (directory, None), extent, limits, formats, plots)
+}
+
+/// Like [`write_reports`], and writes the recommendations as patches for `source`.
+pub(crate) fn write_reports_for(
+    ended: &SweepResult,
+    (directory, source): (&Path, Option<&Source>),
+    extent: Extent,
+    limits: &LimitArgs,
+    formats: &FormatArgs,
+    plots: Plots,
+) -> anyhow::Result<()> {
     signals::mark_runs_finished();
     let SweepResult { records, spec, .. } = ended;
     if records.is_empty() {
@@ -48,6 +62,7 @@ pub fn write_reports(
     let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
     let conclusions = sweep.conclude(formats.fit_range());
     print(&conclusions, Some(spec), directory, extent);
+    source.map_or(Ok(()), |source| patch::write_all(source, &conclusions, directory))?;
     write_all(sweep, &conclusions, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?
         .print(extent);
     Ok(())

@@ -2,6 +2,7 @@
 
 mod search;
 
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -44,7 +45,7 @@ Exit status: 0 if all runs passed; 1 if one failed, or none can be judged; 2 if 
 pub struct SoakArgs {
     /// Strategies of the bundled node to choose from [default: all]
     #[arg(long, value_name = "LIST", value_delimiter = ',', action = ArgAction::Set, value_parser = strategy)]
-    #[arg(conflicts_with = "bin", display_order = 100)]
+    #[arg(conflicts_with = "program", display_order = 100)]
     strategy: Vec<StrategyKind>,
     #[command(flatten)]
     search: SearchArgs,
@@ -59,6 +60,7 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     args.search.prepare()?;
     match &args.search.bin {
         Some(bin) => search::run(&args.search, bin),
+        None if args.search.has_source() => search::run(&args.search, Path::new("")),
         None => Ok(soak_bundled_node(&args.search, strategies)),
     }
 }

@@ -32,7 +32,7 @@ const MAX_PRINTED_LINES: usize = 40;
 /// Searches for a run in which the node `bin` fails, and prints the smallest such run.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let explorer = args.explorer(bin)?;
-    let search = &explorer.search;
+    let (search, bin) = (&explorer.search, &explorer.search.node.bin);
     if let Some(problem) = Unrunnable::of_file(bin) {
         let advice = usage::advice(&bin.to_string_lossy(), &search.node.args);
         let plain = || format!("--bin {} {problem}. To fix it: {}", bin.display(), problem.remedy);

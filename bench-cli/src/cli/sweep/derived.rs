@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Runs};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, Runs};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::description::Build;
 use bench_sweep::spec::{RunSpec, SweepSpec};
@@ -33,7 +33,13 @@ pub(crate) fn measure_derived(
     let temporary = tempfile::tempdir().context("cannot make a temporary folder")?;
     let directory = out.unwrap_or(temporary.path());
     let existing = if force { Existing::Replace } else { Existing::Resume };
-    let options = runs.options(directory, existing, engine, build, signals::STOPPING)?;
+    let options = runs.options(
+        directory,
+        existing,
+        engine,
+        KeptNode::from_stored(build, &spec.node)?,
+        signals::STOPPING,
+    )?;
     runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
     let chosen = chosen.map_or(Runs::All, Runs::Chosen);

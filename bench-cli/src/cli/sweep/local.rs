@@ -41,10 +41,15 @@ impl LocalSweep {
         let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
         let existing = args.existing();
         let build = |build: &BuildArgs| description::build(build, args.dry_run, args.runs.verbosity.quiet);
-        build(&args.build)?;
+        build(&args.description.build_in_place(&args.build))?;
         let resumed = Resumed::read(&[&directory, &whole], existing)?;
-        let Request { description, engine_reason, rebuild } =
-            args.description.request(&args.settings, &args.limits, &args.build, resumed)?;
+        let Request { description, node, engine_reason, rebuild } = args.description.request(
+            &args.settings,
+            &args.limits,
+            &args.build,
+            resumed,
+            args.runs.verbosity.quiet,
+        )?;
         let default_seed = if shard.is_some() { SHARD_SEED } else { random_seed() };
         let mut spec = args.description.complete(&description, default_seed)?;
         match &rebuild.command {
@@ -54,9 +59,8 @@ impl LocalSweep {
             _ => build(&rebuild)?,
         }
         let engine = &args.description.engine;
-        let engine_reason = engine.probe_node(&mut spec, engine_reason)?;
-        let options =
-            args.runs.options(&directory, existing, engine, description.build, signals::STOPPING)?;
+        let engine_reason = engine.probe_node(&mut spec, &node, engine_reason)?;
+        let options = args.runs.options(&directory, existing, engine, node, signals::STOPPING)?;
         args.runs.warn_if_in_process(&spec);
         if shard.is_some() && args.formats.given() {
             no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
@@ -97,9 +101,9 @@ impl LocalSweep {
             ));
         } else if self.options.stop.current() != Stop::Now {
             let limits = if let End::Futile(_) = end { &LimitArgs::none() } else { &args.limits };
-            output::write_reports(
+            output::write_reports_for(
                 sweep,
-                directory,
+                (directory, self.options.kept_node.source()),
                 args.runs.extent(),
                 limits,
                 &args.formats,

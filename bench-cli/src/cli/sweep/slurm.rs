@@ -56,15 +56,20 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     let (commands, existing) = (Commands::new(std::env::args_os(), &directory), args.existing());
     let replaces = existing == Existing::Replace;
     let resumed = Resumed::read(&[&directory], existing)?;
-    let Request { description, engine_reason, rebuild } =
-        args.description.request(&args.settings, &args.limits, &args.build, resumed)?;
-    let (engine, build) = (&args.description.engine, description.build.clone());
+    let Request { description, node, engine_reason, rebuild } = args.description.request(
+        &args.settings,
+        &args.limits,
+        &args.build,
+        resumed,
+        args.runs.verbosity.quiet,
+    )?;
+    let engine = &args.description.engine;
     let mut spec = args.description.complete(&description, random_seed())?;
     if !args.dry_run {
         rebuild.run(args.runs.verbosity.quiet)?;
     }
-    let why = engine.probe_node(&mut spec, engine_reason)?;
-    let options = args.runs.options(&directory, existing, engine, build, DETACHING)?;
+    let why = engine.probe_node(&mut spec, &node, engine_reason)?;
+    let options = args.runs.options(&directory, existing, engine, node, DETACHING)?;
     sweep::validate(&spec, &options)?;
     artifacts::ensure_no_foreign_files(&directory)?;
     let spec = if replaces {
@@ -96,7 +101,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             // Do everything that can fail before removing the old results.
             client::find_sbatch()?;
             let scripts = scripts(args, &options, sweep.shards)?;
-            args.build.run(args.runs.verbosity.quiet)?;
+            args.description.build_in_place(&args.build).run(args.runs.verbosity.quiet)?;
             if replaces {
                 remove(&directory)?;
             }
@@ -128,9 +133,9 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         let warn = |warning: &str| errln!("warning: {warning}");
         merge::merge_reporting(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
     };
-    output::write_reports(
+    output::write_reports_for(
         &ended,
-        &directory,
+        (&directory, options.kept_node.source()),
         args.runs.extent(),
         &args.limits,
         &args.formats,

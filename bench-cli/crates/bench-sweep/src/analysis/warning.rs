@@ -125,12 +125,14 @@ impl Warning {
         is_flat(series).then(|| {
             let advice = if messages_vary(series) {
                 ", although msgs/op does: the node forwards values without waiting for its timer".to_owned()
+            } else if series.records.iter().any(|record| record.run.source_flags().is_some()) {
+                ": is it the right constant? --vary names another".to_owned()
             } else if let Some(carrier) = timeout_carrier(series) {
                 format!(": does the node read {carrier}?")
             } else {
                 format!(
                     ": does the node read {BATCH_TIMEOUT_VARIABLE}? This environment variable holds the timeout in \
-                     milliseconds. For a flag, add --node-args '--batch-timeout={{batch_timeout}}'"
+                     milliseconds. For a constant in the code, give --source instead of --bin. For a flag, add --node-args '--batch-timeout={{batch_timeout}}'"
                 )
             };
             let text = format!("{}: latency does not depend on the batch timeout{advice}", series.name);
@@ -331,6 +333,7 @@ fn is_given_with_unit(record: &RunRecord) -> bool {
     };
     let mut given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
     matches!(record.run.node, Node::Program(_))
+        && record.run.source_flags().is_none()
         && given.any(|word| word.ends_with(&format!("{}ms", timeout.as_millis())))
 }
 
@@ -350,6 +353,7 @@ fn may_take_seconds(record: &RunRecord) -> bool {
     let is_given_seconds =
         given.into_iter().any(|word| word.split(|c| !is_number(c)).any(|number| number == seconds));
     matches!(record.run.node, Node::Program(_))
+        && record.run.source_flags().is_none()
         && !is_given_seconds
         && timeout < record.settings().time_limit
         && timeout * 1000 >= record.settings().time_limit

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use bench_harness::settings::Settings;
 use bench_test::options::node::Node;
 use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
+use bench_test::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
 
 use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
@@ -24,7 +24,11 @@ impl SweepSpec {
         let here = std::env::current_dir().ok()?;
         let folder = std::path::absolute(folder).ok()?;
         let mut places = std::iter::once(here.as_path()).chain(folder.ancestors());
-        let is_start = |place: &&Path| program.is_relative() && place.join(program).is_file();
+        let is_source = self.env.iter().any(|variable| variable.name() == SOURCE_VARIABLE);
+        let is_start = |place: &&Path| {
+            program.is_relative()
+                && (place.join(program).is_file() || is_source && place.join(program).exists())
+        };
         places.find(is_start).map(Path::to_owned)
     }
 
@@ -43,13 +47,22 @@ impl SweepSpec {
         } else {
             flag("engine", self.engine.to_string());
             if let Node::Program(program) = &self.node {
-                flag("bin", program.display().to_string());
+                let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
+                for pair in node_flags(program, &mut env)
+                    .chunks(2)
+                    .filter(|pair| !["--batch-timeout", "--param"].contains(&&*pair[0]))
+                {
+                    flag(pair[0].trim_start_matches('-'), pair.get(1).cloned().unwrap_or_default());
+                }
             }
             self.label.iter().for_each(|label| flag("label", label.clone()));
             if !self.args.is_empty() {
                 flag("node-args", self.args.to_string());
             }
-            self.env.iter().for_each(|variable| flag("node-env", variable.to_string()));
+            self.env
+                .iter()
+                .filter(|variable| variable.name() != SOURCE_VARIABLE)
+                .for_each(|variable| flag("node-env", variable.to_string()));
         }
         for (parameter, values) in self.grid.own_first() {
             let list = values.iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join(",");

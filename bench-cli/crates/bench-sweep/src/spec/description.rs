@@ -8,10 +8,11 @@
 //! their input, so the compiler asks what each layer does with it.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_test::options::engine::EngineKind;
+use bench_test::source::{Anchor, Recipe};
 use bench_test::text;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -22,16 +23,36 @@ use super::{Parameter, RunSpec, SweepSpec};
 
 /// The `[build]` table of `sweep.toml`: how the node's program is made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields, expecting = "a table [build] with the key command")]
+#[serde(default, deny_unknown_fields, expecting = "a table [build] with the keys command and source")]
 pub struct Build {
     /// The shell command of `--build`. An empty one cancels that of a lower layer.
     pub command: Option<String>,
+    /// Present if the node's `bin` is its source code.
+    pub source: Option<SourceTable>,
+}
+
+/// The `[build.source]` table of `sweep.toml`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct SourceTable {
+    /// The program that the build command writes.
+    pub bin: Option<PathBuf>,
+    /// The constants that are varied.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub vary: Vec<Anchor>,
 }
 
 impl Build {
     fn overlaid(self, over: Build) -> Build {
-        let Build { command } = over;
-        Build { command: command.or(self.command) }
+        let Build { command, source } = over;
+        let source = match (self.source, source) {
+            (Some(old), Some(SourceTable { bin, vary })) => Some(SourceTable {
+                bin: bin.or(old.bin),
+                vary: if vary.is_empty() { old.vary } else { vary },
+            }),
+            (old, new) => new.or(old),
+        };
+        Build { command: command.or(self.command), source }
     }
 
     /// Returns the command, unless there is nothing to run.
@@ -39,10 +60,19 @@ impl Build {
         self.command.as_deref().filter(|command| !command.trim().is_empty())
     }
 
+    /// Returns how the node is made from `path`, if that is its source code.
+    pub fn recipe<'a>(&'a self, path: &'a Path) -> Option<Recipe<'a>> {
+        Some(Recipe { path, command: self.command(), bin: self.source.as_ref()?.bin.as_deref() })
+    }
+
     /// Serializes the table, to be appended to a [`SpecFile`]. An empty table is left out.
     pub(crate) fn to_toml(&self) -> anyhow::Result<String> {
-        let table = toml::to_string(&Build { command: self.command().map(str::to_owned) })?;
-        Ok(if table.is_empty() { table } else { format!("\n[build]\n{table}") })
+        let build = Build { command: self.command().map(str::to_owned), source: self.source.clone() };
+        Ok(if build == Build::default() {
+            String::new()
+        } else {
+            format!("\n{}", toml::to_string(&BTreeMap::from([("build", build)]))?)
+        })
     }
 }
 
@@ -85,7 +115,9 @@ impl Description {
     /// Lays `over` over this description.
     pub fn overlaid(self, over: Description) -> Description {
         let Description { file, build, order } = over;
-        let is_same_program = self.file.node.keeps_program(&file.node);
+        // The same script is another node with --bin than with --source.
+        let is_same_kind = file.node.bin.is_none() || self.build.source.is_some() == build.source.is_some();
+        let is_same_program = self.file.node.keeps_program(&file.node) && is_same_kind;
         Description {
             file: self.file.overlaid(file),
             build: if is_same_program { self.build.overlaid(build) } else { build },
@@ -194,7 +226,7 @@ mod tests {
 
     #[test]
     fn a_build_command_reads_back_as_it_was() {
-        let build = Build { command: Some("echo \"it's\" \\\n[node]".to_owned()) };
+        let build = Build { command: Some("echo \"it's\" \\\n[node]".to_owned()), source: None };
         let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
         assert_eq!(read(&text).build, build);
         for (wrong, problem) in [("build = 'make'", "a table [build]"), ("[build]\ncomand = ''", "line 2")] {

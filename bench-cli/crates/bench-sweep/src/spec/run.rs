@@ -7,7 +7,7 @@ use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
 use bench_test::options::shell;
-use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
 use bench_test::options::value::Value;
 use node::StrategyKind;
 
@@ -85,6 +85,20 @@ impl RunSpec {
     /// Returns the node's arguments, quoted for a shell.
     pub fn args_shown(&self) -> String {
         shell::join(&self.args)
+    }
+
+    /// Returns the values of the node's own parameters, by name.
+    #[doc(hidden)]
+    pub fn values(&self) -> Vec<(String, Value)> {
+        let timeout = self
+            .batch_timeout
+            .map(|timeout| (super::parameter::BATCH_TIMEOUT.to_owned(), Value::Duration(timeout)));
+        timeout.into_iter().chain(self.parameters.iter().cloned()).collect()
+    }
+
+    /// Returns the flags with which `--source` has built the node, if it has.
+    pub(crate) fn source_flags(&self) -> Option<&str> {
+        self.env.iter().find(|(name, _)| name == SOURCE_VARIABLE).map(|(_, flags)| flags.as_str())
     }
 
     /// Returns the variables to add to the node's environment: the batch timeout, then the user's.

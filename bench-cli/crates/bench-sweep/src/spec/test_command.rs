@@ -5,7 +5,7 @@ use bench_test::challenge::{Challenge, maelstrom_defaults};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
 use bench_test::options::shell;
-use bench_test::options::usage::differing_flags;
+use bench_test::options::usage::{differing_flags, node_flags};
 
 use super::parameter::BATCH_TIMEOUT;
 use super::{Limits, SweepSpec};
@@ -30,14 +30,13 @@ impl SweepSpec {
         };
         words.extend(differing_flags(&run.settings, &implied));
         words.extend((self.engine != EngineKind::Simulated).then(|| "--real-time".to_owned()));
-        words.extend(["--bin".to_owned(), bin.display().to_string()]);
+        // If a placeholder already passes the batch timeout to the node, omit the variable `BATCH_TIMEOUT_MS`.
+        let mut variables = if self.mentions(BATCH_TIMEOUT) { run.env.clone() } else { run.environment() };
+        words.extend(node_flags(bin, &mut variables));
         if !run.args.is_empty() {
             words.push("--".to_owned());
             words.extend(run.args.iter().cloned());
         }
-        // If a placeholder already passes the batch timeout to the node, omit the variable
-        // `BATCH_TIMEOUT_MS`.
-        let variables = if self.mentions(BATCH_TIMEOUT) { run.env } else { run.environment() };
         Some(format!("{}{program} {}", assignments(&variables), shell::join(&words)))
     }
 }

@@ -3,28 +3,33 @@
 use std::path::Path;
 
 use anyhow::{bail, ensure};
-use bench_harness::settings::NodeCommand;
-use clap::Args;
+use bench_harness::settings::{NodeCommand, Settings};
+use clap::{ArgGroup, Args};
 
-use super::shared::{LaunchArgs, variable};
+use super::shared::{BuildArgs, LaunchArgs, SourceArgs, variable};
 use crate::options::durations::DefaultUnit;
 use crate::options::list::{self, Choice};
 use crate::options::setting_table::SettingDef;
 use crate::options::template::{self, BATCH_TIMEOUT};
-use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
+use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use crate::source::{Conditions, Profile, Recipe, Source};
 
 #[derive(Clone, Debug, Args)]
-#[command(mut_arg("node_args", |flag| flag.requires("bin")), mut_arg("node_env", |flag| flag.requires("bin")))]
+#[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]
+#[command(group(ArgGroup::new("program").args(["bin", "source"]).multiple(true)))]
+#[command(mut_arg("vary", |flag| flag.requires("source")))]
 pub struct NodeArgs {
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
     #[command(flatten)]
     launch: LaunchArgs,
     /// The node's batch timeout, such as 200 or 0.5s
     ///
     /// As in a sweep, the node finds it in BATCH_TIMEOUT_MS and in placeholders. A number is in milliseconds.
-    #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "TIME", requires = "bin")]
+    #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "TIME", requires = "program")]
     batch_timeout: Option<String>,
     /// Another parameter for placeholders, such as fanout=3; repeatable
-    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "bin", hide_short_help = true)]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "program", hide_short_help = true)]
     param: Vec<(String, String)>,
 }
 
@@ -45,7 +50,8 @@ impl NodeArgs {
             node.args.iter_mut().chain(node.env.iter_mut().map(|(_, value)| value)).collect();
         for (name, ..) in bindings.iter().filter(|(name, ..)| *name != BATCH_TIMEOUT) {
             ensure!(
-                words.iter().any(|word| template::uses(word, name)),
+                words.iter().any(|word| template::uses(word, name))
+                    || self.source.vary.iter().any(|vary| vary.parameter == *name),
                 "nothing uses the parameter {name}: write {{{name}}} in --node-args or --node-env where the node should find it"
             );
         }
@@ -57,6 +63,44 @@ impl NodeArgs {
             node.env.insert(0, (BATCH_TIMEOUT_VARIABLE.to_owned(), timeout.as_millis().to_string()));
         }
         Ok(node)
+    }
+
+    /// Builds the node of `--source`, if that is given, and makes `node` start it. Its `bin` is that of `--bin`, or empty.
+    pub(super) fn build_source(
+        &self,
+        node: &mut NodeCommand,
+        build: &BuildArgs,
+        settings: &Settings,
+        is_quiet: bool,
+    ) -> anyhow::Result<()> {
+        let Some(path) = &self.source.source else { return Ok(()) };
+        let bin = Some(node.bin.clone()).filter(|bin| !bin.as_os_str().is_empty());
+        let recipe = Recipe { path, command: build.command.as_deref(), bin: bin.as_deref() };
+        let bindings = self.bindings()?;
+        let values: Vec<_> =
+            bindings.iter().map(|(name, value, _)| ((*name).to_owned(), value.clone())).collect();
+        let is_given = |parameter: &str| values.iter().any(|(name, _)| name == parameter);
+        if let Some(vary) = self.source.vary.iter().find(|vary| !is_given(&vary.parameter)) {
+            bail!(UsageError::new(vary.without_values()));
+        }
+        let mut source = Source::open(recipe, Profile::Debug)?;
+        source.select(&self.source.vary, &[])?;
+        let LaunchArgs { node_args, node_env } = &self.launch;
+        let is_passed = node_args
+            .iter()
+            .chain(node_env.iter().map(|(_, value)| value))
+            .any(|text| template::uses(text, BATCH_TIMEOUT));
+        let mut notes = Vec::new();
+        if is_given(BATCH_TIMEOUT) && !is_passed && source.lacks_timeout() {
+            notes = source.find_timeout(&Conditions { settings, node, values: &values })?;
+        }
+        if !is_quiet {
+            source.announce(&notes);
+        }
+        source.build(std::slice::from_ref(&values))?;
+        node.bin = source.program(&values)?;
+        node.env.push(recipe.variable(&source.varied()).fill(&bindings)?);
+        Ok(())
     }
 
     /// Returns whether braces in the node's arguments are placeholders.

@@ -35,7 +35,7 @@ pub struct SearchArgs {
     #[arg(long, value_name = "FILE")]
     pub bin: Option<PathBuf>,
     /// Challenge of Gossip Glomers that the node solves, such as 5b
-    #[arg(long, value_name = "NAME", requires = "bin")]
+    #[arg(long, value_name = "NAME", requires = "program")]
     pub challenge: Option<String>,
     /// How long to search [default with --bin: 5m]
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
@@ -45,22 +45,22 @@ pub struct SearchArgs {
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     pub runs: Option<u64>,
     /// Maximum number of runs for shrinking a failure; 0 turns shrinking off [default: 3600, or 1000 for a script]
-    #[arg(long, value_name = "N", requires = "bin")]
+    #[arg(long, value_name = "N", requires = "program")]
     shrink_runs: Option<u64>,
     /// Seed of the first run; each further run has the next one
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub seed: u64,
     /// Add stalls and coverage in a dependency, such as go.etcd.io/raft or a crate's name; repeatable
-    #[arg(long, value_name = "DEPENDENCY", requires = "bin", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "DEPENDENCY", requires = "program", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     include: Vec<String>,
     /// Name the tactics of the run that fails, and do not use these
-    #[arg(long, value_name = "TACTICS", requires = "bin", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
+    #[arg(long, value_name = "TACTICS", requires = "program", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
     pub without: Option<Vec<&'static str>>,
     /// Number of parallel runs [default: one per core]
     #[arg(long, alias = "parallel", value_name = "N")]
     jobs: Option<NonZeroUsize>,
     /// Arguments of your node, after --
-    #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "bin")]
+    #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "program")]
     trailing_args: Vec<String>,
     #[command(flatten)]
     node_flags: NodeArgs,
@@ -82,9 +82,9 @@ fn without_default(arg: Arg) -> Arg {
             let parser =
                 |text: &str| Faults::parse_among(text, FaultKind::ALL).map(|_| ValueList(text.to_owned()));
             let help = "Faults that the node must tolerate: partition, kill, power, pause, clock; separate several by commas";
-            arg.value_parser(parser).help(help).long_help(None).requires("bin")
+            arg.value_parser(parser).help(help).long_help(None).requires("program")
         }
-        Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
+        Some(setting) => arg.help(setting.help).long_help(None).requires("program"),
         // soak has one clock and prints all details anyway, so these flags only let a line of `test` through.
         None if ["engine", "real_time", "verbose"].contains(&arg.get_id().as_str()) => arg.hide(true),
         None => arg,
@@ -99,7 +99,12 @@ impl SearchArgs {
                            that cannot run in it; leave out --real-time and --engine, or use test --real-time --runs 10";
             return Err(UsageError::new(problem).into());
         }
-        self.build.run(self.verbosity.quiet)
+        if self.has_source() { Ok(()) } else { self.build.run(self.verbosity.quiet) }
+    }
+
+    #[doc(hidden)]
+    pub fn has_source(&self) -> bool {
+        self.node_flags.source.source.is_some()
     }
 
     pub fn explorer(&self, bin: &Path) -> anyhow::Result<Explorer> {
@@ -110,7 +115,13 @@ impl SearchArgs {
             (*text, has_clock_faults) =
                 (faults.except(FaultKind::Clock).to_string(), faults.has(FaultKind::Clock));
         }
-        let search = args.search(bin).map_err(|error| UsageError::caused_by(&error))?;
+        let mut search = args.search(bin).map_err(|error| UsageError::caused_by(&error))?;
+        self.node_flags.build_source(
+            &mut search.node,
+            &self.build,
+            &search.settings,
+            self.verbosity.quiet,
+        )?;
         let challenge = self.challenge.as_deref().map(Challenge::from_names).transpose()?.map(|all| all[0]);
         Ok(Explorer {
             challenge,

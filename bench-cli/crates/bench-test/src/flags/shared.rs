@@ -1,5 +1,6 @@
 //! Flags that `test`, `soak`, `doctor`, `sweep` and `tune` flatten into their own, so that each is defined once.
 
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use crate::challenge::RunLimits;
 use crate::errln;
 use crate::options::durations::DefaultUnit;
 use crate::options::engine::EngineKind;
+use crate::source::Vary;
 
 /// The flags that give the node its arguments and its environment. Their placeholders are not yet checked.
 #[derive(Clone, Debug, Args)]
@@ -144,6 +146,24 @@ impl BuildArgs {
         }
         Ok(())
     }
+}
+
+/// The flags that take the node from its source code.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, Args)]
+pub struct SourceArgs {
+    /// Your node's source: a folder or its main file
+    ///
+    /// Go and Rust are built, and Python and JavaScript are run as they are. For other languages, add --build and --bin.
+    /// Your files are never changed.
+    #[arg(long, value_name = "PATH")]
+    pub source: Option<PathBuf>,
+    /// The constant that the batch timeout replaces: FILE:LINE or NAME [default: found by experiment]
+    ///
+    /// fanout=FANOUT does the same for a --param. Add :COLUMN if a line has several constants, and :ms or :s if the unit is
+    /// unknown. Repeatable.
+    #[arg(long, value_name = "CONSTANT", hide_short_help = true)]
+    pub vary: Vec<Vary>,
 }
 
 /// Returns a clap parser that maps each of the given names to its value.

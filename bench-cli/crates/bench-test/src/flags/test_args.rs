@@ -22,7 +22,7 @@ use crate::config::Verbosity;
 use crate::config::{CrashPoint, TestConfig};
 use crate::options::engine::{ClockKind, EngineKind};
 use crate::options::setting_table::SettingDef;
-use crate::options::usage::random_seed;
+use crate::options::usage::{UsageError, random_seed};
 use crate::suite::plan_file::PlanFile;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
 use crate::text;
@@ -77,7 +77,9 @@ impl Invocation {
         if split_flag(arguments, "--build").0.is_some() {
             let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
             let failed = |error| EarlyExit { status: CRASHED_STATUS, ..EarlyExit::from(error) };
-            args.build.run(args.verbosity.quiet).map_err(failed)?;
+            if args.node_flags.source.source.is_none() {
+                args.build.run(args.verbosity.quiet).map_err(failed)?;
+            }
         }
         Invocation::parse(arguments)
     }
@@ -87,6 +89,13 @@ impl Invocation {
         let (replay, _) = split_flag(arguments, "--replay");
         let replay = replay.map(|path| PlanFile::read(path.as_ref())).transpose()?;
         let stored = replay.as_ref().map_or(Ok(Vec::new()), PlanFile::flags)?;
+        let builds = |words: &[OsString]| ["--source", "--build"].map(|flag| split_flag(words, flag).0);
+        if let ([Some(_), _], _) | ([_, Some(_)], [Some(_), _]) = (builds(&stored), builds(arguments)) {
+            return Err(anyhow::anyhow!(
+                "a plan cannot build a node; remove --source and --build from its file"
+            )
+            .into());
+        }
         let (name, arguments) = split_flag(&[&stored, arguments].concat(), "--challenge");
         let stages = match name.as_deref() {
             None => vec![None],
@@ -103,9 +112,16 @@ impl Invocation {
         let matches = matches(&arguments)?;
         let args = TestArgs::from_arg_matches(&matches)?;
         let mut notes = Vec::new();
+        let TestConfig { mut node, settings, .. } = args.config(stages[0].map(|(_, stage)| stage))?;
+        args.node_flags.build_source(&mut node, &args.build, &settings, args.verbosity.quiet).map_err(
+            |error| {
+                let status = if error.is::<UsageError>() { BAD_ARGUMENTS_STATUS } else { CRASHED_STATUS };
+                EarlyExit { status, ..EarlyExit::from(error) }
+            },
+        )?;
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
             let stage = challenge.map(|(_, stage)| stage);
-            let config = args.config(stage)?;
+            let config = TestConfig { node: node.clone(), ..args.config(stage)? };
             // Maelstrom has no plans, and earlier releases wrote such a latency into them.
             if replay.is_none() {
                 ensure_supported_latency(&config.settings)?;
@@ -201,8 +217,8 @@ pub struct TestArgs {
     #[arg(long, value_name = "NAME")]
     _challenge: Option<String>,
     /// Your node, a program
-    #[arg(long, value_name = "FILE")]
-    bin: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "source")]
+    bin: Option<PathBuf>,
     /// Name of a node; repeatable [default: n1 to n5]
     #[arg(short = 'n', long, value_name = "NAME", hide_short_help = true)]
     node: Vec<String>,
@@ -335,7 +351,7 @@ impl TestArgs {
         let config = TestConfig {
             settings,
             names,
-            node: self.node_flags.command(&self.bin, &self.trailing_args)?,
+            node: self.node_flags.command(&self.bin.clone().unwrap_or_default(), &self.trailing_args)?,
             seed: self.seed.unwrap_or_else(random_seed),
             max_operations: self.max_operations,
             output_kill: self.kill_after_output.clone(),

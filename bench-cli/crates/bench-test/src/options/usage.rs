@@ -37,6 +37,22 @@ pub fn differing_flags(settings: &Settings, others: &Settings) -> Vec<String> {
 /// The environment variable that passes the batch timeout to a node, in milliseconds.
 pub const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 
+/// The environment variable of a node that `--source` has built, with the flags that build it again. So each row of a
+/// sweep says how its node was made, and printed commands name the source instead of a file in the cache.
+#[doc(hidden)]
+pub const SOURCE_VARIABLE: &str = "BENCH_CLI_SOURCE";
+
+/// Returns the flags that name a node, and removes [`SOURCE_VARIABLE`] from its variables.
+#[doc(hidden)]
+pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec<String> {
+    let source = env.iter().position(|(name, _)| name == SOURCE_VARIABLE).map(|index| env.remove(index).1);
+    let flags = source.and_then(|flags| shlex::split(&flags));
+    if flags.iter().flatten().any(|flag| flag == "--batch-timeout") {
+        env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
+    }
+    flags.unwrap_or_else(|| vec!["--bin".to_owned(), bin.display().to_string()])
+}
+
 /// Derives a seed from the current time. It has 32 bits, so that it is short enough to type.
 pub fn random_seed() -> u64 {
     u64::from(jiff::Timestamp::now().as_nanosecond() as u32)

@@ -123,8 +123,7 @@ impl TestCase {
         let mut node = self.config.node.clone();
         // The plan file has its own `--node-env DATA_DIR=`.
         node.env.retain(|variable| self.plan.is_none() || *variable != empty_data_folder());
-        let words = ["test".to_owned(), "--bin".to_owned(), node.bin.display().to_string()];
-        command_line(program, words.into_iter().chain(flags).collect(), &node)
+        command_line(program, "test", flags, node)
     }
 
     /// Returns the content of the plan file, if this case has a plan.
@@ -195,7 +194,7 @@ impl TestCase {
             "consistency_models",
         ];
         let TestConfig { settings, node, .. } = &self.config;
-        let mut words = vec!["soak".to_owned(), "--bin".to_owned(), node.bin.display().to_string()];
+        let mut words = Vec::new();
         let (subject, implied) = match self.challenge {
             Some((challenge, _)) => (["--challenge", challenge.name], challenge.last_stage().settings()),
             None => {
@@ -222,7 +221,7 @@ impl TestCase {
         // Omit `DATA_DIR` from the command, since `soak` gives each run its own data directory.
         let mut node = node.clone();
         node.env.retain(|(name, _)| name != DATA_VARIABLE);
-        command_line(program, words, &node)
+        command_line(program, "soak", words, node)
     }
 }
 
@@ -238,8 +237,11 @@ fn kind_of(action: &FaultAction) -> Option<FaultKind> {
     }
 }
 
-/// Appends the node's variables and arguments to `words`, and quotes them for a shell.
-fn command_line(program: &str, mut words: Vec<String>, node: &NodeCommand) -> String {
+/// Joins a command, the node and `flags`, and quotes them for a shell.
+fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: NodeCommand) -> String {
+    let mut words =
+        [vec![command.to_owned()], crate::options::usage::node_flags(&node.bin, &mut node.env), flags]
+            .concat();
     words.extend(
         node.env.iter().flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
     );

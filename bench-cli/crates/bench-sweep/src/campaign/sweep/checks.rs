@@ -98,7 +98,7 @@ pub(super) async fn check(
     if spec.backend().spawns_process()
         && let Some(run) = runs.first()
     {
-        let node = options.programs.node_command(run)?;
+        let node = options.node_command(run)?;
         let mut started = preflight::node::check(&node, run.settings.node_count).await;
         preflight::node::suggest_format(&mut started, spec, &options.programs).await;
         findings.push(started);

@@ -15,10 +15,13 @@ use std::{fs, io};
 use anyhow::bail;
 use bench_harness::settings::NodeCommand;
 use bench_test::program::on_path;
+use bench_test::source::{Profile, Source};
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
+use crate::engine::programs::Programs;
 use crate::spec::description::Build;
+use crate::spec::{Node, RunSpec};
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.
@@ -27,6 +30,8 @@ pub struct KeptNode {
     kept: Arc<Mutex<Option<Kept>>>,
     /// How the node was built. Without it, a resumed sweep keeps what it has stored.
     pub(super) build: Option<Build>,
+    /// The source code, if each configuration is a build of its own.
+    source: Option<Arc<Source>>,
 }
 
 #[derive(Debug)]
@@ -89,8 +94,39 @@ pub(super) struct Current {
 impl KeptNode {
     /// Creates the state for a node that `build` has made. Each sweep stores `build` in its `sweep.toml`.
     #[doc(hidden)]
-    pub fn from_build(build: Build) -> KeptNode {
-        KeptNode { build: Some(build), ..KeptNode::default() }
+    pub fn new(build: Build, source: Option<Source>) -> KeptNode {
+        KeptNode { build: Some(build), source: source.map(Arc::new), ..KeptNode::default() }
+    }
+
+    /// Creates the state for `node` as a sweep has stored it.
+    #[doc(hidden)]
+    pub fn from_stored(build: Build, node: &Node) -> anyhow::Result<KeptNode> {
+        let (Node::Program(path), Some(table)) = (node, &build.source) else {
+            return Ok(KeptNode::new(build, None));
+        };
+        let mut source = Source::open(build.recipe(path).expect("it has a source"), Profile::Release)?;
+        source.select(&[], &table.vary)?;
+        Ok(KeptNode::new(build, Some(source)))
+    }
+
+    #[doc(hidden)]
+    pub fn source(&self) -> Option<&Source> {
+        self.source.as_deref()
+    }
+
+    /// Returns the command that starts a node of `run`, after [`KeptNode::build`].
+    #[doc(hidden)]
+    pub fn command(&self, programs: &Programs, run: &RunSpec) -> anyhow::Result<NodeCommand> {
+        let command = programs.unchecked_node_command(run)?;
+        let program = self.source().map(|source| source.program(&run.values())).transpose()?;
+        Ok(NodeCommand { bin: program.unwrap_or(command.bin), ..command })
+    }
+
+    /// Builds the programs of `runs`, if they come from source code.
+    #[doc(hidden)]
+    pub fn build(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
+        self.source()
+            .map_or(Ok(()), |source| source.build(&runs.iter().map(RunSpec::values).collect::<Vec<_>>()))
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Kept>> {

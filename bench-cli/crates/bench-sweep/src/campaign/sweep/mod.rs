@@ -178,7 +178,8 @@ pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
 pub fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     checks::ensure_runnable(spec)?;
     Engine::new(spec.engine, &options.programs)?;
-    options.programs.node_command(&spec.first_run()?).map(drop)
+    let runs = if options.kept_node.source().is_some() { spec.outline()? } else { vec![spec.first_run()?] };
+    runs.iter().try_for_each(|run| options.node_command(run).map(drop))
 }
 
 /// Estimates the average duration of one of `runs`.
@@ -277,10 +278,12 @@ pub fn execute(
         .enable_all()
         .max_blocking_threads(options.jobs_of(&engine, &spec.node).most.get())
         .build()?;
+    // All builds come before the first run, so that none disturbs a measurement.
+    let built = options.kept_node.build(&planned);
     let cpu_before = children_cpu();
     // Run the checks first, so that a sweep that cannot start does not remove an existing one.
-    if options.preflight {
-        let checked = runtime.block_on(checks::check(spec, &planned, &engine, options));
+    if options.preflight || built.is_err() {
+        let checked = built.and_then(|()| runtime.block_on(checks::check(spec, &planned, &engine, options)));
         // Ctrl-C also ends the programs that the checks start, which says nothing about those.
         if checked.is_err() && runtime.block_on(is_stopping(options)) {
             let sweep = SweepResult {
@@ -371,7 +374,7 @@ fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow:
     let names = Names::among(&spec.outline()?);
     let job = |run: RunSpec| {
         Ok(Job {
-            node: options.programs.node_command(&run)?,
+            node: options.node_command(&run)?,
             name: names.run(&run),
             directory: options.directory.join(RUNS_FOLDER).join(names.directory(&run)),
             run,

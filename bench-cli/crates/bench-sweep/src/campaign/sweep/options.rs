@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bench_harness::settings::NodeCommand;
 use bench_test::options::engine::ClockKind;
 
 use super::kept_node::KeptNode;
@@ -13,8 +14,8 @@ use super::scheduler::Jobs;
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
 use crate::record::Status;
-use crate::spec::Node;
 use crate::spec::shard::Shard;
+use crate::spec::{Node, RunSpec};
 use crate::supervise::stop::StopSignal;
 
 /// What to do with an earlier sweep in the same folder.
@@ -114,6 +115,14 @@ impl Options {
             kept_node: KeptNode::default(),
             latest_start: None,
         })
+    }
+
+    /// Returns the command that starts a node of `run`, and fails if its program cannot exist.
+    pub(crate) fn node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
+        match self.kept_node.source() {
+            Some(_) => self.kept_node.command(&self.programs, run),
+            None => self.programs.node_command(run),
+        }
     }
 
     /// Returns how many runs to execute in parallel. For a user's node on the embedded engine, the number is

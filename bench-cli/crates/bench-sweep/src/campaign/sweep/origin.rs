@@ -54,9 +54,12 @@ fn checksum(program: &Path) -> anyhow::Result<String> {
 impl Origin {
     /// Creates the origin of an unsharded sweep of the user's node, by hashing the node and its script.
     pub fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
-        let build = digest(&[node])?;
         let script = script.map(|script| digest(&[script])).transpose()?;
-        Ok(Origin { node: Some(build.clone()), script, build, shard: None, is_whole: true })
+        Ok(Origin { script, ..Origin::of_digest(digest(&[node])?) })
+    }
+
+    pub(super) fn of_digest(build: String) -> Origin {
+        Origin { node: Some(build.clone()), script: None, build, shard: None, is_whole: true }
     }
 
     /// Creates the origin of a shard or a merged sweep, by hashing `bench_cli` and `node`. `node` is `None`

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use bench_test::process::orphans;
 
 use super::origin::Origin;
@@ -105,6 +105,16 @@ impl Work {
         let there = folder::spec_in(directory).map(|there| there.filter(|_| *existing != Existing::Replace));
         let work = || {
             let before = there?;
+            let source = options.kept_node.source().map(|source| Origin::of_digest(source.digest()));
+            if let Some((now, there)) =
+                source.as_ref().zip(Origin::read(directory).ok().flatten()).filter(|_| !records.is_empty())
+            {
+                ensure!(
+                    there.has_same_node(now) == Some(true),
+                    "the node's source has changed since its first run; runs of two builds are not one sweep\nGive another \
+                     --out or --name to keep what is there, or --force to start over"
+                );
+            }
             let mut spec = match &before {
                 Some(before) => resume::extended(before, spec)?,
                 None => {
@@ -129,24 +139,27 @@ impl Work {
             let of_siblings = recorded_by_siblings(&spec, options);
             let elsewhere = resume::ended_runs(&of_siblings, retry);
             grid.retain(|run| !elsewhere.contains_key(&run.identity()));
-            let node = options.programs.node_command(&spec.first_run()?)?;
+            let node = options.node_command(&spec.first_run()?)?;
             // If the node was rebuilt during a `tune` search, use the saved copy of the original build.
             let program = options.kept_node.current(&node.bin, None)?.program;
             let script = kept_node::script(&node);
             let users = match spec.node {
+                _ if source.is_some() => source.clone(),
                 Node::Program(_) => Some(Origin::of_node(&program, script.as_deref())?),
                 Node::Bundled => None,
             };
             let there = Origin::read(directory)?;
             let mut upgraded = None;
             match (&users, &there) {
+                _ if source.is_some() => {}
                 (Some(now), Some(there)) if there.has_same_node(now) == Some(true) => {}
                 (Some(_), _) => {
                     resume::ensure_not_rebuilt(script.as_deref().unwrap_or(&program), records, retry)?;
                 }
                 (None, _) => upgraded = resume::upgraded(&program, records, retry)?,
             }
-            let node = spec.backend().spawns_process().then_some(program.as_path());
+            let node =
+                spec.backend().spawns_process().then_some(program.as_path()).filter(|_| source.is_none());
             let origin = origin(options, (node, users), there, records.is_empty())?;
             let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
             anyhow::Ok(Work { spec, extension, remaining, planned, origin, upgraded })
@@ -182,11 +195,11 @@ impl Prepared {
             fs::remove_dir_all(&runs).with_context(|| format!("cannot remove {}", runs.display()))?;
         }
         let kept = match &spec.node {
-            Node::Program(_) => {
+            Node::Program(_) if options.kept_node.source().is_none() => {
                 let node = spec.first_run().and_then(|run| options.programs.unchecked_node_command(&run));
                 node.and_then(|node| options.kept_node.keep(&node, directory))
             }
-            Node::Bundled => Ok(()),
+            _ => Ok(()),
         };
         let is_whole = chosen.is_none();
         let work = kept.and_then(|()| Work::new(spec, chosen, &records, options));

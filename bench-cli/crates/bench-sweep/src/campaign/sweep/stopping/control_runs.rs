@@ -77,6 +77,7 @@ fn execute(spec: &SweepSpec, runs: &[RunSpec], options: &Options) -> anyhow::Res
         jobs: options.jobs,
         programs: options.programs.clone(),
         stop: options.stop.clone(),
+        kept_node: options.kept_node.source().map(|_| options.kept_node.clone()).unwrap_or_default(),
         ..Options::new(folder.path())?
     };
     let seed = Some(spec.first_run()?.seed_from(spec.seed));

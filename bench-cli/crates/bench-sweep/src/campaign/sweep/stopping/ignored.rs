@@ -26,13 +26,15 @@ pub struct IgnoredParameter {
     received: String,
     /// What the node did wrong in that run, which may be why the parameter has no effect.
     warning: Option<String>,
+    /// The flags with which `--source` has built the node, if they vary a constant.
+    built_with: Option<String>,
 }
 
 impl std::error::Error for IgnoredParameter {}
 
 impl fmt::Display for IgnoredParameter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let IgnoredParameter { parameter, values, received, warning } = self;
+        let IgnoredParameter { parameter, values, received, warning, built_with } = self;
         let words = parameter.words();
         let values = match values.as_slice() {
             [first, _, .., last] => format!("all {} values from {first} to {last}", values.len()),
@@ -42,11 +44,18 @@ impl fmt::Display for IgnoredParameter {
             writeln!(f, "{warning}")?;
         }
         writeln!(f, "the node ignores the {words}: runs with {values} differ only by chance")?;
+        if let Some(flags) = built_with {
+            return write!(
+                f,
+                "  the node was built with: {flags}\n  name another constant with --vary, and start over with --force"
+            );
+        }
         writeln!(f, "  the node was started as: {received}")?;
         if *parameter != Parameter::BatchTimeout {
             let name = parameter.name();
             return write!(f, "  check that it reads {{{name}}} where --node-args or --node-env puts it");
         }
+        writeln!(f, "  if it is a constant, give:   --source FOLDER instead of --bin")?;
         writeln!(f, "  if it has a flag, add:       --node-args '--batch-timeout={{batch_timeout}}'")?;
         writeln!(
             f,
@@ -68,6 +77,7 @@ impl IgnoredParameter {
             values: spec.grid.values(parameter).iter().map(|one| one.text.clone()).collect(),
             received: words.join(" ").trim_end().to_owned(),
             warning: record.warning().map(str::to_owned),
+            built_with: run.source_flags().filter(|flags| flags.contains("--vary")).map(str::to_owned),
         }
     }
 }
@@ -166,7 +176,7 @@ fn can_simulate(spec: &SweepSpec, options: &Options, record: &RunRecord) -> bool
     if spec.engine == EngineKind::Simulated {
         return !record.fell_back();
     }
-    let node = options.programs.node_command(&record.run);
+    let node = options.node_command(&record.run);
     node.is_ok_and(|node| probe::simulates_workload(&node, &record.run.settings).is_ok())
 }
 

@@ -1,0 +1,153 @@
+//! `--source`: nodes whose batch timeout is an ordinary constant.
+
+use std::fs;
+use std::process::{Command, Output};
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, example_node, records, repository, stderr, stdout};
+
+const SMALL: &str =
+    "--engine simulated --seed 1 --node-count 2 --rate 30 --time-limit 2 --recovery 2 --runs 2";
+
+fn run(place: &Place, command: &str) -> Output {
+    let words = shlex::split(command).unwrap();
+    let mut command = place.bench(&words.iter().map(String::as_str).collect::<Vec<_>>());
+    command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR")).output().unwrap()
+}
+
+#[track_caller]
+fn says(place: &Place, command: &str, status: i32, expected: &str) -> String {
+    let output = run(place, command);
+    let said = stdout(&output) + &stderr(&output);
+    assert!(
+        output.status.code() == Some(status) && said.contains(expected),
+        "{command}: {}\n{said}",
+        output.status
+    );
+    said
+}
+
+/// The example node, with its batch timeout and a retry timeout in a module.
+fn python_node() -> Place {
+    let place = Place::new();
+    let node = fs::read_to_string(example_node("batching.py")).unwrap();
+    let own = |line: &&str| {
+        !line.starts_with("WINDOW =") && !line.starts_with("RESEND_AFTER =") && !line.contains("BATCH_")
+    };
+    let lines: Vec<&str> = node.lines().skip(5).filter(own).collect();
+    fs::write(
+        place.path("node.py"),
+        format!("from tuning import WINDOW, RESEND_AFTER\n{}\n", lines.join("\n")),
+    )
+    .unwrap();
+    fs::write(place.path("tuning.py"), "RESEND_AFTER = 2.0\r\nWINDOW = 0.2\r\n").unwrap();
+    place
+}
+
+#[test]
+fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = python_node();
+    let sweep = format!("sweep --source . {SMALL} --batch-timeout 50,400 --max-latency 2s --out out");
+    let said = says(&place, &sweep, 0, "batch timeout: tuning.py:2  WINDOW = 0.2\n");
+    assert!(said.contains("to use it: git apply out/best.patch") && !said.contains("also matters"), "{said}");
+    let messages: Vec<f64> =
+        records(&place.path("out")).iter().map(|record| record.msgs_per_op().unwrap()).collect();
+    assert!(
+        messages.iter().copied().fold(0.0, f64::max) > 2.0 * messages.iter().copied().fold(9.0, f64::min),
+        "{messages:?}"
+    );
+    assert_eq!(fs::read_dir(place.0.path()).unwrap().count(), 3, "only the sweep is new");
+
+    assert!(
+        Command::new("git")
+            .args(["apply", "out/best.patch"])
+            .current_dir(place.0.path())
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert_eq!(
+        fs::read_to_string(place.path("tuning.py")).unwrap(),
+        "RESEND_AFTER = 2.0\r\nWINDOW = 0.4\r\n"
+    );
+    says(&place, &sweep, 0, "the source needs no change");
+    says(&place, "confirm out --runs 2", 0, "400");
+
+    fs::write(place.path("tuning.py"), "# moved\nRESEND_AFTER = 3.0\nWINDOW=0.4\n").unwrap();
+    says(&place, &sweep, 1, "the node's source has changed");
+    says(&place, "sweep --spec out --out again --batch-timeout 50 --runs 1", 0, "batch timeout: tuning.py:3");
+}
+
+#[test]
+fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = python_node();
+    for (flags, expected) in [
+        ("--vary WINDOWS", "--vary tuning.py:2  WINDOW = 0.2"),
+        ("--vary other.py:1", "other.py is not one of the node's files"),
+        ("--vary k=WINDOW", "add --param k="),
+        ("--vary k=WINDOW --param k=fast", "it is a number, and cannot be fast"),
+        ("--build make", "--build needs --bin"),
+    ] {
+        says(&place, &format!("sweep --source . {SMALL} --out out {flags}"), 2, expected);
+    }
+    fs::copy(place.path("node.py"), place.path("other.py")).unwrap();
+    says(
+        &place,
+        "doctor --source .",
+        2,
+        "several programs; choose one:\n  --source node.py\n  --source other.py",
+    );
+    fs::write(place.path("tuning.py"), "RESEND_AFTER = 2.0\nfrom math import pi as WINDOW\n").unwrap();
+    says(
+        &place,
+        &format!("sweep --source node.py {SMALL} --out out"),
+        2,
+        "doubling none of the node's durations",
+    );
+}
+
+#[test]
+fn a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = Place::new();
+    let code = fs::read_to_string(repository().join("bench-cli/examples/walkthrough/main.go")).unwrap();
+    fs::create_dir(place.path("my node")).unwrap();
+    fs::write(place.path("my node/main.go"), &code).unwrap();
+    let test = "test --challenge 3c --seed 1 --source 'my node' --vary batchTimeout --batch-timeout 100 -q";
+    let said = says(&place, test, 1, "test --source 'my node' --vary 'my node/main.go:");
+    assert!(!said.contains("--bin"), "{said}");
+    fs::write(place.path("my node/main.go"), code.replace("flush()\n", "flash()\n")).unwrap();
+    says(&place, test, 255, "\nmy node/main.go:");
+}
+
+#[test]
+fn cargo_and_a_build_command_work_on_copies() {
+    let place = Place::new();
+    fs::create_dir(place.path("src")).unwrap();
+    fs::write(place.path("Cargo.toml"), "[package]\nname = \"mine\"\nedition = \"2021\"\n[workspace]\n")
+        .unwrap();
+    let main = "mod wait;\nfn main() { panic!(\"waits {:?}\", wait::TIME) }\n";
+    fs::write(place.path("src/main.rs"), main).unwrap();
+    fs::write(
+        place.path("src/wait.rs"),
+        "use std::time::Duration;\npub const TIME: Duration = Duration::from_secs(1);\n",
+    )
+    .unwrap();
+    for build in ["", "--build 'rustc src/main.rs -o mine' --bin mine"] {
+        says(
+            &place,
+            &format!("test -w echo --node-count 1 --source . --vary TIME --batch-timeout 250 {build}"),
+            255,
+            "waits 250ms",
+        );
+    }
+    assert!(["Cargo.lock", "target", "mine"].iter().all(|name| !place.path(name).exists()));
+}
