@@ -269,7 +269,8 @@ fn is_flat(series: &Series<'_>) -> bool {
         && !batches_in_background(series)
         && Quantile::ALL.into_iter().all(|quantile| match Fit::of(series, quantile) {
             Ok(fit) if quantile == Quantile::P50 => fit.is_flat(),
-            Ok(fit) => fit.may_be_flat(),
+            // A wide interval around a steep line is no evidence of flatness.
+            Ok(fit) => fit.may_be_flat() && fit.line.slope < 0.5,
             Err(reason) => reason == FitError::OneY,
         })
 }
