@@ -20,6 +20,7 @@ mod container;
 pub mod doctor;
 mod flags;
 mod gate;
+mod import;
 #[path = "../compat/limit_args.rs"]
 mod limit_args;
 mod manual;
@@ -76,12 +77,13 @@ enum Command {
     /// Test a node as Maelstrom does, and explain what went wrong
     #[command(disable_help_flag = true)]
     Test,
-    Check(check::CheckArgs),
+    Check(check::CheckCommand),
     Doctor(Box<doctor::DoctorArgs>),
     Sweep(Box<sweep::SweepArgs>),
     Tune(Box<tune::TuneArgs>),
     Compare(compare::CompareArgs),
     Plot(plot::PlotArgs),
+    Import(import::ImportArgs),
     Soak(Box<soak::SoakArgs>),
     Serve(serve::ServeArgs),
     #[command(hide = true)]
@@ -128,12 +130,13 @@ pub fn run() -> ExitCode {
     usage::warn_of_overridden(manual::command);
     let result = match cli.command {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
-        Command::Check(args) => check::run(&args),
+        Command::Check(args) => args.run(),
         Command::Doctor(args) => guarded(|| doctor::run(&args)),
         Command::Sweep(args) => guarded(|| sweep::run(&args)),
         Command::Tune(args) => guarded(|| tune::run(&args)),
         Command::Compare(args) => compare::run(&args),
         Command::Plot(args) => plot::run(&args),
+        Command::Import(args) => import::run(&args),
         Command::Soak(args) => soak::run(&args),
         Command::Serve(args) => serve::run(&args),
         Command::Confirm(args) => guarded(|| confirm::run(&args)),

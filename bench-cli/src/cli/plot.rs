@@ -22,7 +22,7 @@ use super::compare::{CompareArgs, Figure};
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs, SubsetArgs};
-use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, LATENCY_FIT};
+use super::output::artifacts::{COMPARISON, FIGURE_FORMATS};
 use super::output::files::{Outputs, draw_figures, figures_folder, write_all, write_picture};
 use super::{compare, output};
 
@@ -46,7 +46,7 @@ use super::{compare, output};
 Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no run that passed; 2 if the flags are wrong. \
 With --fail-if, as for sweep; with --fail-on-regression, as for compare.")]
 pub struct PlotArgs {
-    /// The folder of a sweep, or its CSV; several are compared with the first one
+    /// The folder of a sweep, its CSV, or a table that you typed; several are compared with the first one
     #[arg(value_name = "SWEEP", num_args = 1.., required = true)]
     csvs: Vec<PathBuf>,
     /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
@@ -176,7 +176,7 @@ fn redraw(
     );
     match &args.output {
         Some(file) => {
-            write_picture(&figures.draw(args.plot.as_deref().unwrap_or(LATENCY_FIT))?, file)?;
+            write_picture(&figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?, file)?;
             outln!("drew {}", file.display());
         }
         None if args.paper.given() => draw_figures(&figures, &outputs)?,

@@ -20,6 +20,7 @@ mod confirm;
 mod docs;
 mod doctor;
 mod gate;
+mod import;
 mod library;
 mod net_journal;
 mod parity;

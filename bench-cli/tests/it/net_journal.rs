@@ -125,7 +125,10 @@ fn a_bad_journal_costs_one_line_and_an_interrupted_run_is_named() {
 
     let output = bench(place.0.path(), "check run");
     assert_eq!((output.status.code(), stdout(&output)), (Some(0), results));
-    assert_eq!(stderr(&output).trim(), "Note: the messages are left out, since net-journal is incomplete.");
+    assert_eq!(
+        stderr(&output).trim(),
+        "Note: the messages are left out, since net-journal is incomplete.\n\n1.21 msgs/op, median 136 ms, max 407 ms"
+    );
     ["history.edn", "results.edn"].iter().for_each(|name| fs::remove_file(run.join(name)).unwrap());
     let output = bench(place.0.path(), "check run");
     assert_eq!(output.status.code(), Some(254));

@@ -8,6 +8,7 @@ use bench_sweep::analysis::advice::{Assessed, NextSweep, PROOF, Verdict};
 use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
 use bench_sweep::analysis::{Advice, Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
@@ -135,6 +136,11 @@ impl Answer {
                 command(next, series, sweep, asked)?,
             ))
         });
+        // Nothing says how the node of imported runs takes its parameters.
+        let is_imported =
+            |record: &&RunRecord| !record.run.has_settings() || record.measured.bench_version.is_empty();
+        let is_repeatable =
+            sweep.is_some() || !series.iter().flat_map(|series| &series.records).any(is_imported);
         let settings = decision.other_settings();
         let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
         let runs = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
@@ -143,7 +149,7 @@ impl Answer {
             question: format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}"),
             findings,
             is_met: decision.is_met(),
-            next: decide.into_iter().chain(next).collect(),
+            next: decide.into_iter().chain(next).filter(|_| is_repeatable).collect(),
         }
     }
 }

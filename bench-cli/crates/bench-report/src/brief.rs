@@ -46,6 +46,9 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
         Some(Spread { min, max, .. }) if min == max => {
             format!("Each figure is the median of {}. Times are in ms.", count(max as usize, "run"))
         }
+        _ if conclusions.records().iter().any(|record| !record.has_verdict()) => {
+            "Each figure is the median of its rows. Times are in ms.".to_owned()
+        }
         _ => "Each figure is the median of the correct runs. Times are in ms.".to_owned(),
     };
     if shown.len() < all {

@@ -1,9 +1,10 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
 use bench_sweep::analysis::caveat::{self, Caveat};
-use bench_sweep::analysis::{Fit, FitError, Series};
+use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
+use bench_sweep::stats::least_squares::Line;
 
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
 pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> String {
@@ -11,6 +12,24 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> St
     let (slope, intercept) = (slope(fit), interval(fit.line.intercept, fit.line.intercept_margin()));
     let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
     format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.label())
+}
+
+/// Fits and formats msgs/op, for a table without latencies. Takes a line in x or, as batching suggests, in 1/x, whichever
+/// fits better.
+pub(crate) fn of_messages(series: &Series<'_>) -> Option<String> {
+    let points = series.values(Metric::MsgsPerOp);
+    let inverted: Vec<_> = points.iter().map(|&(x, y)| (x.recip(), y)).collect();
+    let inverse = Line::fit(&inverted).ok().filter(|_| points.iter().all(|point| point.0 > 0.0));
+    let straight = Line::fit(&points).ok()?;
+    let better = inverse.filter(|inverse| inverse.r_squared > straight.r_squared);
+    let (operator, line) = better.map_or(('·', straight), |line| ('/', line));
+    let (slope, intercept) =
+        (interval(line.slope, line.slope_margin()), interval(line.intercept, line.intercept_margin()));
+    Some(format!(
+        "msgs/op = ({slope}) {operator} {} + ({intercept}); R² = {:.3}",
+        axis(series),
+        line.r_squared
+    ))
 }
 
 /// Formats the slope and its margin. An uncertain slope keeps two digits, since -130 rounded to `0 ± 4000` would read as

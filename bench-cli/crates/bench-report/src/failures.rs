@@ -101,6 +101,9 @@ impl FailureGroup<'_> {
 /// Says how many runs are ok: of all, and then of each configuration with a failed or retried run.
 pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
     let all: Vec<&RunRecord> = series.iter().flat_map(|series| series.records.iter().copied()).collect();
+    if !all.iter().all(|record| record.has_verdict()) {
+        return Vec::new();
+    }
     let mut sentences = vec![rate(&all)];
     for series in series {
         for Point { x, label, .. } in series.by_x() {

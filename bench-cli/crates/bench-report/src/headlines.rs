@@ -33,16 +33,27 @@ impl<'a> Lines<'a> {
             Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
             Err(_) => equation::constant(series, quantile),
         };
-        let mut equations: Vec<String> =
-            [Quantile::P50, Quantile::Max].into_iter().filter_map(line).collect();
+        let present =
+            |quantiles: [Quantile; 2]| quantiles.into_iter().filter(|quantile| !series.lacks(*quantile));
+        let mut quantiles: Vec<Quantile> = present([Quantile::P50, Quantile::Max]).collect();
+        if quantiles.len() < 2 {
+            quantiles.extend(present([Quantile::P95, Quantile::P99]));
+            quantiles.sort();
+        }
+        let mut equations: Vec<String> = match quantiles.is_empty() {
+            true => equation::of_messages(series).into_iter().collect(),
+            false => quantiles.into_iter().filter_map(line).collect(),
+        };
         equations.dedup();
         Lines { series: &series.name, equations, cause: curve.cause() }
     }
 }
 
-/// Returns whether any series has a line of its median.
+/// Returns whether any series has a line of its median, or of another quantile if its table lacks the median.
 pub(crate) fn has_lines(conclusions: &Conclusions<'_>) -> bool {
-    conclusions.curves().iter().any(|curve| curve.fit(Quantile::P50).is_ok())
+    conclusions.curves().iter().any(|curve| {
+        curve.lines().any(|(quantile, _)| quantile == Quantile::P50 || curve.series().lacks(Quantile::P50))
+    })
 }
 
 /// Describes the first few series. Also returns a sentence about the others, if there are any.

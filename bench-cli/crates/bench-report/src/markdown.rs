@@ -48,6 +48,9 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
         }
         text.push('\n');
     }
+    if records.iter().all(|record| !record.run.has_settings()) && !records.is_empty() {
+        return text + "## Settings\n\nUnknown.\n";
+    }
     let engines = distinct(records.iter().map(RunRecord::engine)).join(", ");
     let _ = writeln!(
         text,

@@ -77,11 +77,16 @@ pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, answer: O
 pub(super) fn heading(records: &[RunRecord]) -> String {
     let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
     let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
-    let engines = distinct(records.iter().map(engine)).join(", ");
+    let engines = distinct(records.iter().filter(|record| record.run.has_engine()).map(engine)).join(", ");
     let began = records.iter().filter_map(|record| record.measured.started_at).min();
     // No-break spaces keep the timestamp on one line.
     let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());
-    [subjects, engines].into_iter().chain(began).collect::<Vec<_>>().join(" · ")
+    [subjects, engines]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .chain(began)
+        .collect::<Vec<_>>()
+        .join(" · ")
 }
 
 /// Renders the progress bar of a running sweep.
@@ -103,6 +108,9 @@ fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     let axis = axis.cloned().unwrap_or_else(default);
     let varying = Parameter::varying(records.iter().map(|record| &record.run));
     let axis = varying.first().filter(|_| !varying.contains(&axis)).unwrap_or(&axis).words();
+    if !records.iter().all(RunRecord::has_verdict) {
+        return format!("A table of {}, against {axis}.", count(records.len(), "row"));
+    }
     let workload = records.first().map_or_else(Default::default, |record| record.settings().workload);
     format!("{workload}: {} and messages against {axis}. {runs}, {outcome}.", workload.latency_name())
 }
@@ -147,7 +155,8 @@ fn provenance(report: &SweepReport<'_>) -> Markup {
     if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
         pairs.push(("Sample of the grid", sampled));
     }
-    pairs.push(("Settings", names::settings(records).join(", ")));
+    let settings = names::settings(records).join(", ");
+    pairs.push(("Settings", if settings.is_empty() { "unknown".to_owned() } else { settings }));
     html! { (html::definitions(&pairs)) (repeat_command(report)) }
 }
 

@@ -76,7 +76,9 @@ pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> 
 /// Returns the legend of [`medians`]. If there are limits, the legend ends in a colon, because the caller
 /// lists them next.
 fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
-    let mut legend = "Latencies in ms; medians over the correct runs, and their range".to_owned();
+    let is_typed = series.iter().flat_map(|one| &one.records).any(|record| !record.has_verdict());
+    let runs = if is_typed { "rows" } else { "correct runs" };
+    let mut legend = format!("Latencies in ms; medians over the {runs}, and their range");
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
             "; above model: excess messages over the model for this hop count and timeout. The model \
@@ -142,6 +144,9 @@ pub(crate) fn medians(
     }
     if series.iter().all(|series| series.message_model().is_none()) {
         sheet.remove(ABOVE_MODEL);
+    }
+    if series.iter().flat_map(|one| &one.records).any(|record| !record.has_verdict()) {
+        sheet.remove(CORRECT);
     }
     // Without a batch timeout, the axis of alternatives is an arbitrary setting.
     if Series::are_alternatives(series) && series[0].axis != Parameter::BatchTimeout {

@@ -67,7 +67,10 @@ pub(crate) fn why_no_verdict(records: &[RunRecord]) -> Option<String> {
         return None;
     }
     let names = Limits::CHALLENGES.map(|limits| limits.name);
-    let flags = setting_flags(other.settings()).join(" ");
+    let flags = match other.run.has_settings() {
+        true => setting_flags(other.settings()).join(" "),
+        false => "unknown settings".to_owned(),
+    };
     Some(format!(
         "the limits of {} were not checked, since this sweep has {flags}; to check them anyway: --limit {}",
         names.join(" and "),

@@ -222,7 +222,7 @@ fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
 
 /// Reads a sweep from its folder or CSV, and prints its warnings.
 pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
-    let sweep = StoredSweep::read(path)?;
+    let sweep = super::import::read_table(path)?.map_or_else(|| StoredSweep::read(path), Ok)?;
     for warning in sweep.warnings() {
         errln!("warning: {warning}");
     }

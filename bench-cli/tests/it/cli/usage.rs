@@ -74,7 +74,10 @@ fn the_overview_names_all_commands_and_describes_the_main_ones() {
     let overview = stdout(&cli_with(&["--help"]).env("COLUMNS", "80").output().unwrap());
     let (_, list) = overview.split_once("Commands:\n").unwrap();
     let main: Vec<&str> = list.lines().map_while(|line| line.split_whitespace().next()).collect();
-    assert_eq!(main, ["test", "check", "doctor", "sweep", "tune", "compare", "plot", "soak", "serve"]);
+    assert_eq!(
+        main,
+        ["test", "check", "doctor", "sweep", "tune", "compare", "plot", "import", "soak", "serve"]
+    );
     for command in commands() {
         assert!(overview.contains(&command), "{command}");
         let help = stdout(&cli_with(&["help", &command]).output().unwrap());

@@ -3,6 +3,7 @@
 use anyhow::Context as _;
 use bench_sweep::analysis::breakdown::Breakdown;
 use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
 use bench_test::options::usage::UsageError;
@@ -10,8 +11,8 @@ use bench_test::options::usage::UsageError;
 use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
-    BREAKDOWN, Content, DISTRIBUTION, EFFECTS, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended, heat_map,
-    latency,
+    BREAKDOWN, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended,
+    heat_map, latency,
 };
 use crate::Picture;
 
@@ -68,6 +69,11 @@ impl<'c, 'a> Figures<'c, 'a> {
         }
     }
 
+    /// Returns the name of the main plot: that of the latencies, unless a table has none.
+    pub fn main_plot(&self) -> &'static str {
+        if self.applies(LATENCY_FIT) { LATENCY_FIT } else { MESSAGES }
+    }
+
     /// Draws each plot that applies. One that fails is left out, and passed to `on_error`.
     pub fn draw_all(&self, mut on_error: impl FnMut(&str, anyhow::Error)) -> Vec<Picture> {
         let draw = |&(name, caption, _): &super::PlotKind| {
@@ -114,7 +120,15 @@ impl<'c, 'a> Figures<'c, 'a> {
 
     fn applies(&self, name: &str) -> bool {
         let runs = || self.series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+        let records = || self.series.iter().flat_map(|one| &one.records);
+        let is_imported = runs().all(|run| !run.has_settings());
+        let lacks = |quantile| self.series.iter().all(|one| one.lacks(quantile));
+        let lacks_messages = is_imported && records().all(|record| record.msgs_per_op().is_none());
         match name {
+            LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
+            MESSAGES => !lacks_messages,
+            FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
+            DISTRIBUTION if is_imported => records().any(|record| record.measured.distribution.is_some()),
             EFFECTS => Parameter::varying(runs()).len() > 1,
             DISTRIBUTION => runs().any(|run| run.settings.workload.has_stable_latencies()),
             BREAKDOWN => self.series.iter().any(|one| !Breakdown::all(one).is_empty()),

@@ -168,8 +168,13 @@ impl<'a> LatencyPanel<'a> {
             all if all == ok => count(all, "run"),
             all => format!("{ok} of {} correct", count(all, "run")),
         };
+        let mut quantiles: Vec<Quantile> =
+            QUANTILES.into_iter().filter(|quantile| !series.lacks(*quantile)).collect();
+        if series.lacks(Quantile::Max) && !series.lacks(Quantile::P99) {
+            quantiles.insert(0, Quantile::P99);
+        }
         let curves =
-            QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile, curve)).collect();
+            quantiles.into_iter().map(|quantile| FittedCurve::new(series, quantile, curve)).collect();
         LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
     }
 

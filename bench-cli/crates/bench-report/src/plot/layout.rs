@@ -89,9 +89,9 @@ pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String 
     let records: Vec<&RunRecord> =
         series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
     let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
-    let engines = engines.into_iter().collect::<Vec<_>>().join(" / ");
+    let engines = engines.into_iter().filter(|engine| !engine.is_empty()).collect::<Vec<_>>().join(" / ");
     let mut all = names::settings(records);
-    all.push(format!("engine {engines}"));
+    all.extend((!engines.is_empty()).then(|| format!("engine {engines}")));
     all.join("  ·  ")
 }
 

@@ -101,6 +101,8 @@ pub const LATENCY_FIT: &str = "latency-fit";
 #[doc(hidden)]
 pub const MESSAGES: &str = "msgs-per-op";
 
+const FRONTIER: &str = "frontier";
+
 /// The file name of the plot of waiting and network time, which needs the routes in `routes.csv`.
 #[doc(hidden)]
 pub const BREAKDOWN: &str = "latency-breakdown";
@@ -118,7 +120,7 @@ pub const HEAT_MAP: &str = "heat-map";
 pub const PLOTS: &[PlotKind] = &[
     (LATENCY_FIT, "Latency with fitted lines", latency::draw),
     (MESSAGES, "Messages per operation", messages::draw),
-    ("frontier", "Messages per operation against latency", frontier::draw),
+    (FRONTIER, "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
     (

@@ -3,7 +3,7 @@
 use bench_harness::settings::{LatencyDistribution, Settings};
 
 use crate::model::Cluster;
-use crate::record::RunRecord;
+use crate::record::{RunRecord, are_known};
 
 /// A classification of a run's settings, strictest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,7 +19,8 @@ pub enum Conditions {
 impl Conditions {
     /// Classifies the settings of one run.
     pub fn of(settings: &Settings) -> Conditions {
-        let is_regular = settings.workload.has_stable_latencies()
+        let is_regular = are_known(settings)
+            && settings.workload.has_stable_latencies()
             && settings.latency.distribution == LatencyDistribution::Constant
             && settings.nemesis.faults.is_empty()
             && !settings.message_faults.any()

@@ -27,7 +27,11 @@ impl Warning {
         let finding = |record: &&RunRecord| {
             let is_simulated = record.run.engine == EngineKind::Simulated && !record.fell_back();
             let clock = if is_simulated { ClockKind::Simulated } else { ClockKind::Real };
-            few_operations(record.settings(), record.metrics()?.operations.known()?, clock)
+            few_operations(
+                record.settings(),
+                record.metrics()?.operations.known().filter(|_| record.run.has_settings())?,
+                clock,
+            )
         };
         let findings: Vec<_> = records.iter().filter(|record| record.is_ok()).filter_map(finding).collect();
         let (first, runs) = (findings.first()?, count(records.len(), "run"));

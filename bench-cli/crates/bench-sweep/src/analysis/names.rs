@@ -38,7 +38,8 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
 pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
     const ALWAYS: [&str; 7] =
         ["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"];
-    let records: Vec<&RunRecord> = records.into_iter().collect();
+    let (records, unknown): (Vec<&RunRecord>, Vec<_>) =
+        records.into_iter().partition(|record| record.run.has_settings());
     let default = Settings::default();
     let is_shown = |setting: &&SettingDef| {
         let differs = |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
@@ -54,7 +55,10 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
         };
         distinct(records.iter().map(label)).join(" / ")
     };
-    SettingDef::ALL.iter().filter(is_shown).map(values).collect()
+    let known = SettingDef::ALL.iter().filter(|_| !records.is_empty()).filter(is_shown).map(values);
+    let unknown =
+        (!records.is_empty() && !unknown.is_empty()).then(|| "some runs have unknown settings".to_owned());
+    known.chain(unknown).collect()
 }
 
 /// Describes a run and its metrics in a few short lines. `settings` is the text for the settings that

@@ -151,6 +151,13 @@ impl<'a> Series<'a> {
         self.runs(|record| record.latency(quantile).map(milliseconds)).map(|(at, _)| at).collect()
     }
 
+    /// Returns whether the runs come from a table that has no values of `quantile`.
+    #[doc(hidden)]
+    pub fn lacks(&self, quantile: Quantile) -> bool {
+        self.records.iter().any(|record| record.is_ok() && !record.run.has_settings())
+            && self.points(quantile).is_empty()
+    }
+
     /// Yields `((x, y), record)` for each run that has an x, and for which `value` returns a y.
     pub fn runs(
         &self,

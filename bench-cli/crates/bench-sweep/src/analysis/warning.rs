@@ -57,6 +57,7 @@ impl Warning {
             let (series, lines) = (curve.series(), curve.fits());
             warnings.extend(Warning::misfit(series, lines));
             let varying = lines.iter().filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
+            let varying = varying.filter(|(quantile, _)| !series.lacks(*quantile));
             missing.extend(varying.filter_map(|(_, fit)| fit.as_ref().err()).map(|reason| Warning {
                 subject: Subject::Fit,
                 text: format!("no line for {}: {reason}", series.name),
@@ -263,7 +264,8 @@ fn format_hosts(hosts: &[(String, usize)]) -> String {
 /// Returns whether the latency of a user's node is independent of the batch timeout. The median must be
 /// clearly flat. Higher quantiles are noisier, so they only have to be consistent with a slope of 0.
 fn is_flat(series: &Series<'_>) -> bool {
-    let is_program = |record: &&RunRecord| matches!(record.run.node, Node::Program(_));
+    let is_program =
+        |record: &&RunRecord| matches!(record.run.node, Node::Program(_)) && record.has_verdict();
     series.axis == Parameter::BatchTimeout
         && series.records.iter().all(is_program)
         && !batches_in_background(series)

@@ -6,12 +6,15 @@
 //! | [`tune`] | races configurations until the best within limits is known, and checks it |
 //! | [`confirm`] | runs the configurations that a sweep recommends again |
 //! | [`parity`] | compares an engine with recorded runs, or with another engine |
+//! | `import` | turns stored runs into a sweep |
 //! | [`merge`] | merges the shards of a sweep |
 //! | [`slurm`] | executes the shards of a sweep on a Slurm cluster |
 //! | [`bundled_soak`] | searches random simulated runs for failures of the bundled node |
 
 pub mod bundled_soak;
 pub mod confirm;
+#[doc(hidden)]
+pub mod import;
 pub mod merge;
 pub mod parity;
 pub mod slurm;

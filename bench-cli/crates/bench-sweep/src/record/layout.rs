@@ -6,7 +6,7 @@ use csv::StringRecord;
 
 use super::columns::{Column, TIME, all, blank};
 use super::table::Table;
-use super::{RunRecord, localized, parameter_columns};
+use super::{RunRecord, UNKNOWN_NODE_COUNT, localized, parameter_columns};
 
 /// The columns of side tables that files of earlier releases lack. Their fields then count as empty.
 const OPTIONAL: [&str; 1] = ["last_wait_ms"];
@@ -102,6 +102,9 @@ impl ColumnLayout {
             field
                 .and_then(|field| column.read(&mut record, &field))
                 .map_err(|problem| format!(", column {}: {problem}", column.name))?;
+        }
+        if !self.fixed.iter().any(|(_, column)| column.is_setting()) {
+            record.run.settings.node_count = UNKNOWN_NODE_COUNT;
         }
         for (index, name) in &self.parameters {
             parameter_columns::read(&mut record, name, &fields[*index])

@@ -1,11 +1,20 @@
-//! Counts and latencies that a table lacks.
+//! Counts, latencies and settings that a table lacks.
 //!
 //! The public fields that hold them are not `Option`s, so the type's maximum stands for a missing value, as NaN does
 //! among floats. Read them through [`MaybeMissing::known`].
 
 use std::time::Duration;
 
+use bench_harness::settings::Settings;
+
 use super::{Metrics, StableLatencies};
+
+/// The node count that marks all settings but the workload as unknown. No run has so few nodes.
+pub(crate) const UNKNOWN_NODE_COUNT: usize = 0;
+
+pub(crate) fn are_known(settings: &Settings) -> bool {
+    settings.node_count != UNKNOWN_NODE_COUNT
+}
 
 pub(crate) trait MaybeMissing: Copy + PartialEq {
     const MISSING: Self;

@@ -20,7 +20,10 @@ mod routes;
 mod side_table;
 mod table;
 mod table_file;
+#[doc(hidden)]
+pub mod typed;
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use bench_harness::checker::operation_latencies;
@@ -35,7 +38,7 @@ use bench_test::store::abort::on_one_line;
 use jiff::Timestamp;
 use node::StrategyKind;
 
-pub(crate) use self::missing::MaybeMissing;
+pub(crate) use self::missing::{MaybeMissing, UNKNOWN_NODE_COUNT, are_known};
 use crate::engine::Backend;
 use crate::spec::RunSpec;
 pub use bench_harness::checker::Validity;
@@ -93,6 +96,14 @@ impl RunRecord {
         self.measured.status == Status::Ok
     }
 
+    /// Returns whether anything says that the run was correct or not. A typed table has only figures.
+    #[doc(hidden)]
+    pub fn has_verdict(&self) -> bool {
+        !self.is_ok()
+            || self.metrics().is_none_or(|metrics| metrics.validity != Validity::Unknown)
+            || self.run.has_settings()
+    }
+
     /// Returns what the node did wrong in a run that is ok all the same.
     #[doc(hidden)]
     pub fn warning(&self) -> Option<&str> {
@@ -132,8 +143,11 @@ impl RunRecord {
         self.run.series()
     }
 
-    /// Describes the engine: its name, its version if known, and any fallback to real time.
+    /// Describes the engine: its name, its version if known, and any fallback to real time. Empty if it is unknown.
     pub fn engine(&self) -> String {
+        if !self.run.has_engine() {
+            return String::new();
+        }
         let engine = format!("{} {}", self.run.engine, self.measured.engine_version);
         format!("{}{}", engine.trim_end(), self.fallback_suffix())
     }
@@ -174,6 +188,15 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn duration(&self) -> Option<Duration> {
         self.measured.duration.known()
+    }
+}
+
+/// Numbers the runs of each configuration from 1, in the order of `records`.
+pub(crate) fn number_repetitions(records: &mut [RunRecord]) {
+    let mut counts = HashMap::new();
+    for RunRecord { run, .. } in records {
+        let configuration = RunSpec { repetition: 0, args: Vec::new(), ..run.identity() };
+        run.repetition = *counts.entry(configuration).and_modify(|count| *count += 1).or_insert(1);
     }
 }
 

@@ -12,6 +12,8 @@ use std::time::Duration;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::record::are_known;
+
 /// Exclusive upper limits on a run's metrics. `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[serde(into = "LimitsTable")]
@@ -64,7 +66,7 @@ impl Limits {
     /// Describes each setting in which `runs` differ from the challenge, if these are the limits of one.
     pub(crate) fn differences<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Vec<String> {
         let Some(stage) = self.stage() else { return Vec::new() };
-        let mut distinct: Vec<&Settings> = runs.into_iter().collect();
+        let mut distinct: Vec<&Settings> = runs.into_iter().filter(|run| are_known(run)).collect();
         distinct.dedup();
         let differing: BTreeSet<&str> =
             distinct.iter().flat_map(|run| stage.differences(run)).map(|setting| setting.name).collect();
@@ -85,6 +87,13 @@ impl Limits {
     #[doc(hidden)]
     pub fn disclaimer<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Option<String> {
         let stage = self.stage()?;
+        let runs: Vec<&Settings> = runs.into_iter().collect();
+        if !runs.iter().all(|run| are_known(run)) {
+            return Some(format!(
+                "not known to be challenge {}, since the settings are unknown",
+                self.challenge()
+            ));
+        }
         let flags = runs.into_iter().map(|run| stage.deviations(run, None)).max_by_key(String::len)?;
         (!flags.is_empty()).then(|| format!("not challenge {}, which has {flags}", self.challenge()))
     }

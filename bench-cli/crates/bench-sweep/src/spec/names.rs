@@ -42,7 +42,11 @@ impl Names {
     }
 
     fn labels(&self, parameters: &[Parameter], run: &RunSpec) -> Vec<String> {
-        parameters.iter().filter(|one| **one != self.axis).map(|one| one.label(run)).collect()
+        let mut labels: Vec<String> =
+            parameters.iter().filter(|one| **one != self.axis).map(|one| one.label(run)).collect();
+        // All unknown settings have the same label.
+        labels.dedup();
+        labels
     }
 
     /// Lists the values of the varying settings in `run`; empty if no setting varies.
@@ -54,7 +58,7 @@ impl Names {
     /// Like [`Names::settings`], but one by one, and including a setting on the horizontal axis.
     pub(crate) fn setting_labels(&self, run: &RunSpec) -> Vec<String> {
         let engine = self.engine.then(|| run.engine.to_string());
-        engine.into_iter().chain(self.settings.iter().map(|one| one.label(run))).collect()
+        distinct(engine.into_iter().chain(self.settings.iter().map(|one| one.label(run))))
     }
 
     /// Returns the name of the node in `run`, followed by the values of the node's varying parameters. The

@@ -3,7 +3,7 @@
 use std::hash::{Hash, Hasher};
 
 use anyhow::{Context as _, Error, bail, ensure};
-use bench_test::options::durations::DefaultUnit;
+use bench_test::options::durations::{DefaultUnit, milliseconds};
 use bench_test::options::list;
 use bench_test::options::list::Choice;
 use bench_test::options::setting_table::{SettingDef, ValueKind, spaced};
@@ -150,7 +150,9 @@ impl Parameter {
         let built_in =
             built_in.into_iter().filter(|parameter| runs.iter().any(|run| parameter.of(run).is_some()));
         let users = users.into_iter().map(|name| Parameter::User(name.to_owned()));
-        built_in.chain(users).chain(SettingDef::ALL.iter().map(Parameter::Setting)).collect()
+        let has_settings = runs.is_empty() || runs.iter().any(|run| run.has_settings());
+        let settings = SettingDef::ALL.iter().filter(|_| has_settings).map(Parameter::Setting);
+        built_in.chain(users).chain(settings).collect()
     }
 
     /// Returns the parameters whose value differs between `runs`.
@@ -242,7 +244,7 @@ impl Parameter {
         match self {
             Parameter::BatchTimeout => run.batch_timeout.map(Value::Duration),
             Parameter::Strategy => run.strategy.map(|strategy| Value::word(strategy.name())),
-            Parameter::Setting(setting) => Some((setting.get)(&run.settings)),
+            Parameter::Setting(setting) => run.has_settings().then(|| (setting.get)(&run.settings)),
             Parameter::User(name) => {
                 run.parameters.iter().find(|(own, _)| own == name).map(|(_, value)| value.clone())
             }
@@ -261,10 +263,9 @@ impl Parameter {
     /// Formats the value in `run` for the name of a series: `50 ms`, `hub`, `25 nodes`, `fanout 3`.
     pub fn label(&self, run: &RunSpec) -> String {
         match self {
-            Parameter::BatchTimeout => {
-                run.batch_timeout_ms().map_or_else(String::new, |ms| format!("{ms} ms"))
-            }
+            Parameter::BatchTimeout => self.of(run).as_ref().map_or_else(String::new, shown),
             Parameter::Strategy => run.strategy.map_or_else(String::new, |one| one.name().to_owned()),
+            Parameter::Setting(_) if !run.has_settings() => "unknown settings".to_owned(),
             Parameter::Setting(setting) => setting.label_of(&run.settings),
             Parameter::User(_) => self.of(run).map_or_else(
                 || format!("no {}", self.words()),
@@ -285,7 +286,7 @@ impl Parameter {
 /// Formats a value for display, with a space before `ms`.
 fn shown(value: &Value) -> String {
     match value {
-        Value::Duration(duration) => format!("{} ms", duration.as_millis()),
+        Value::Duration(duration) => format!("{} ms", milliseconds(*duration)),
         _ => value.to_string(),
     }
 }

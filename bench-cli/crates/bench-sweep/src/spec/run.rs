@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::engine::Backend;
+use crate::record::{UNKNOWN_NODE_COUNT, are_known};
 use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
@@ -57,6 +58,24 @@ impl RunSpec {
             repetition: 1,
             seed: None,
         }
+    }
+
+    /// Creates a run whose settings and engine nobody recorded, as in a typed table or a bare `results.edn`.
+    pub(crate) fn without_settings(node: Node) -> RunSpec {
+        let settings = Settings { node_count: UNKNOWN_NODE_COUNT, ..Settings::default() };
+        RunSpec { settings, ..RunSpec::of(EngineKind::Maelstrom, node) }
+    }
+
+    /// Returns whether `settings` are those of the run, and not placeholders.
+    #[doc(hidden)]
+    pub fn has_settings(&self) -> bool {
+        are_known(&self.settings)
+    }
+
+    /// Returns whether `engine` is that of the run, and not a placeholder.
+    #[doc(hidden)]
+    pub fn has_engine(&self) -> bool {
+        self.has_settings() || self.engine != EngineKind::Maelstrom
     }
 
     /// Returns the run without its seed and label, as a key that identifies it within a sweep.

@@ -1,8 +1,6 @@
 //! Reads the folder of a finished run, whether Maelstrom or our runner wrote it.
 
 use std::fs;
-use std::fs::File;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -14,18 +12,15 @@ use bench_harness::{edn, history};
 use crate::listing;
 use crate::store::METRICS_FILE;
 use crate::store::abort::AbortReason;
+use crate::store::invocation::Invocation;
 use crate::store::maelstrom_log::{self, reported_crash};
 use crate::store::net_journal::{self, Recording};
 use crate::store::node_logs;
-use crate::store::settings;
 use crate::text;
 
 pub struct RecordedRun {
     pub folder: PathBuf,
-    /// The arguments of `maelstrom test`. Empty if our runner wrote the folder.
-    command: Vec<String>,
-    /// The content of `settings.edn`, or of `embedded.edn` for earlier releases. Maelstrom writes neither.
-    settings: Option<edn::Value>,
+    invocation: Invocation,
     pub history: History,
     /// Why the run was aborted. An aborted run has no results.
     pub crash: Option<String>,
@@ -41,8 +36,7 @@ impl RecordedRun {
         let file = if path.is_dir() { folder_of_run(path).join("history.edn") } else { path.to_owned() };
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
         let mut run = RecordedRun {
-            command: command(&folder.join(maelstrom_log::FILE)),
-            settings: settings::read(&folder).or_else(|| metrics(&folder)),
+            invocation: Invocation::read(&folder),
             history: History::default(),
             crash: crash(&folder),
             folder,
@@ -98,28 +92,12 @@ impl RecordedRun {
 
     /// Returns the value that the flag `--name` had in this run, if the folder records it.
     pub fn flag<T: FromStr>(&self, name: &str) -> Option<T> {
-        if let Some(edn::Value::Str(value)) =
-            self.settings.as_ref().and_then(|run| run.get(&format!(":{name}")))
-        {
-            return value.parse().ok();
-        }
-        let long = format!("--{name}");
-        let short = if name == "workload" { "-w" } else { &long };
-        let index = self.command.iter().rposition(|word| {
-            *word == long
-                || word == short
-                || word.strip_prefix(&long).is_some_and(|rest| rest.starts_with('='))
-        })?;
-        let value = match self.command[index].split_once('=') {
-            Some((_, value)) => value,
-            None => self.command.get(index + 1)?,
-        };
-        value.parse().ok()
+        self.invocation.flag(name)
     }
 }
 
 /// Finds the run in `folder`: the folder itself, the `latest` link of a store, or else the newest run.
-fn folder_of_run(folder: &Path) -> PathBuf {
+pub fn folder_of_run(folder: &Path) -> PathBuf {
     let has_history = |run: &Path| run.join("history.edn").exists() || crash(run).is_some();
     let has_begun = |run: &Path| run.join(net_journal::FOLDER).is_dir();
     find_run(folder, has_history).or_else(|| find_run(folder, has_begun)).unwrap_or_else(|| folder.to_owned())
@@ -144,24 +122,12 @@ fn is_interrupted(folder: &Path) -> bool {
         && matches!(Recording::read(folder), Err(net_journal::Error::Empty | net_journal::Error::Incomplete))
 }
 
-/// Reads the arguments of `maelstrom test` from the start of a run's log.
-fn command(log: &Path) -> Vec<String> {
-    const MAX_BYTES: u64 = 64 << 10;
-    let mut bytes = Vec::new();
-    let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
-    let text = String::from_utf8_lossy(&bytes);
-    let line = text.split_once("Command line:").and_then(|(_, rest)| rest.trim_start().lines().next());
-    let words = line.and_then(shlex::split).unwrap_or_default();
-    // The words after `--` are the node's arguments, not Maelstrom's.
-    words.into_iter().take_while(|word| word != "--").collect()
-}
-
-fn metrics(folder: &Path) -> Option<edn::Value> {
+pub(super) fn metrics(folder: &Path) -> Option<edn::Value> {
     edn::parse(&fs::read_to_string(folder.join(METRICS_FILE)).ok()?).ok()
 }
 
 /// Returns why the run in `folder` was aborted, if it was.
-pub(super) fn crash(folder: &Path) -> Option<String> {
+pub fn crash(folder: &Path) -> Option<String> {
     if folder.join("results.edn").exists() {
         return None;
     }

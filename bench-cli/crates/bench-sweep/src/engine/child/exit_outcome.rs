@@ -24,7 +24,9 @@ use bench_test::store::abort::{AbortReason, on_one_line};
 
 use super::messages::{MessageFigures, Recording};
 use crate::engine::locate::java_complaint;
-use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
+use crate::record::{
+    Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
+};
 
 /// The messages that a JVM prints when it runs out of memory or cannot allocate any.
 const OUT_OF_MEMORY_MESSAGES: [&str; 3] =
@@ -162,21 +164,23 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
                 ),
             )
         }
-        Ok(mut metrics) => {
-            metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
-            if let Some(history) = files.history().filter(|_| metrics.operations == 0) {
-                // Maelstrom's checker aborted before counting the operations, so count them here.
-                let stats = Stats::of(history);
-                let Outcomes { ok, fail, info } = stats.all();
-                (metrics.operations, metrics.fail_count, metrics.info_count) =
-                    (stats.invocations, fail, info);
-                metrics.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
-            }
-            // With a history, missing values are a finding.
-            let missed = || files.history().map(|_| 0);
-            with_details(Outcome::of(metrics, settings.recovery, missed), files, settings)
-        }
+        Ok(metrics) => from_metrics(metrics, files, settings),
     }
+}
+
+/// Classifies a run by its results, and completes them from its history.
+pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Settings) -> Outcome {
+    metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
+    if let Some(history) = files.history().filter(|_| metrics.operations == 0) {
+        // Maelstrom's checker aborted before counting the operations, so count them here.
+        let stats = Stats::of(history);
+        let Outcomes { ok, fail, info } = stats.all();
+        (metrics.operations, metrics.fail_count, metrics.info_count) = (stats.invocations, fail, info);
+        metrics.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
+    }
+    // With a history, missing values are a finding.
+    let missed = || files.history().map(|_| 0);
+    with_details(Outcome::of(metrics, settings.recovery, missed), files, settings)
 }
 
 /// Adds to a failed outcome which values are missing, why the checker cannot decide, or else how the nodes answered what never succeeded.

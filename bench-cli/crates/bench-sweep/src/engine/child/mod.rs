@@ -10,6 +10,7 @@ mod lost_replies;
 mod messages;
 mod phases;
 mod spawn_maelstrom;
+pub(crate) mod stored;
 
 pub(super) use self::spawn_maelstrom::default_deadline;
 

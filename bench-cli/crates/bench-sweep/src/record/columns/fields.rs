@@ -91,7 +91,12 @@ const VALIDITIES: [(&str, Validity); 3] =
 /// Returns the leading columns: the run's identity and metrics.
 pub(super) fn outcome() -> Vec<Column> {
     vec![
-        plain!("engine", "text", run.engine),
+        column(
+            "engine",
+            "text",
+            |record| record.run.has_engine().then_some(record.run.engine).cell(),
+            |record, text| optional(text, |engine| record.run.engine = engine),
+        ),
         column(
             "strategy",
             "text",

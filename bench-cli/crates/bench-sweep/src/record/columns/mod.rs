@@ -16,7 +16,7 @@ use bench_test::options::value::Value;
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
 use super::parameter_columns::ParameterColumns;
-use super::{MaybeMissing as _, Measured, RunRecord};
+use super::{MaybeMissing as _, Measured, RunRecord, UNKNOWN_NODE_COUNT};
 use crate::spec::{Node, RunSpec};
 
 /// The unit of timestamp columns.
@@ -50,6 +50,9 @@ impl Column {
     pub fn cell(&self, record: &RunRecord) -> Cell {
         match self.access {
             Access::Field { write, .. } => write(record),
+            Access::Setting(setting) if setting.name != "workload" && !record.run.has_settings() => {
+                Cell::Empty
+            }
             Access::Setting(setting) => setting_cell(setting, record.settings()),
         }
     }
@@ -79,6 +82,11 @@ impl Column {
             Access::Field { read, .. } => read(record, text),
             // Earlier releases left the default workload empty.
             Access::Setting(setting) if setting.name == "workload" && text.is_empty() => Ok(()),
+            Access::Setting(setting) if setting.name == "node_count" && text.is_empty() => {
+                record.run.settings.node_count = UNKNOWN_NODE_COUNT;
+                Ok(())
+            }
+            Access::Setting(_) if text.is_empty() && !record.run.has_settings() => Ok(()),
             Access::Setting(setting) => {
                 let text = setting.left_empty.filter(|_| text.is_empty()).unwrap_or(text);
                 setting.apply_cell(&mut record.run.settings, text).map_err(|error| error.to_string())

@@ -1,5 +1,8 @@
 //! `bench-cli check`: checks a recorded history as Maelstrom does.
 
+mod figures;
+
+use bench_test::challenge::Challenge;
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use bench_test::judge::{Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
 use bench_test::store::net_journal;
@@ -21,17 +24,31 @@ use bench_test::routes::{self, Routes};
 use bench_test::{errln, explain};
 use clap::Args;
 
+use self::figures::Stored;
+pub(super) use self::figures::figures;
+
 /// Check a recorded history, and explain what went wrong
 ///
 /// The results are those that follow from the history alone: :workload, :stats, :availability and an overall
 /// :valid?. The message counts under :net are not in a history. If Maelstrom stored the run, explanations
 /// and the page also show its messages, and a valid broadcast gets its routes.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, Debug)]
 #[command(after_help = "Exit status:
   0    The history is valid
-  1    It is not valid, or its run broke
+  1    It is not valid, its run broke, or it misses a limit of --challenge
   2    The history does not decide whether it is valid, or the flags are wrong
   254  The file is not a history, or not one of the workload")]
+pub(super) struct CheckCommand {
+    #[command(flatten)]
+    args: CheckArgs,
+    /// Hold a stored run to the settings and limits of a challenge, such as 3e
+    #[arg(long, value_name = "NAME", value_parser = Challenge::from_name)]
+    challenge: Option<&'static Challenge>,
+}
+
+/// The history, and how to check it.
+#[derive(Args, Clone, Debug, Default)]
+#[command(about = None, long_about = None)]
 pub struct CheckArgs {
     /// The history: a history.edn, or a directory that holds one or a store
     pub history: PathBuf,
@@ -56,11 +73,25 @@ pub struct CheckArgs {
 /// # Errors
 /// If the results cannot be printed.
 pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
-    let print = |results: &Value| {
-        let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
-        terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
-    };
-    check(args, print).map(ExitCode::from)
+    CheckCommand { args: args.clone(), challenge: None }.run()
+}
+
+impl CheckCommand {
+    pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
+        let print = |results: &Value| {
+            let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
+            terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
+        };
+        let stored = Stored::read(&self.args.history);
+        let status = match stored.as_ref().and_then(Stored::validity_without_history) {
+            Some(validity) if self.challenge.is_some() => {
+                errln!("Note: the run has no history.edn, so the verdict is that of its results.edn.");
+                validity.exit_status()
+            }
+            _ => check(&self.args, print)?,
+        };
+        Ok(ExitCode::from(figures::report(stored.as_ref(), self.challenge, status)))
+    }
 }
 
 /// Checks the history, passes its results to `on_results`, and explains them on stderr. Returns the exit status.

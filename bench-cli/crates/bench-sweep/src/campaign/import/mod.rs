@@ -1,0 +1,202 @@
+//! Turns runs that were made by hand into the rows of a sweep. Their folders are only read.
+
+mod timeouts;
+
+use std::collections::{HashMap, HashSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use bench_harness::history;
+use bench_harness::settings::WorkloadKind;
+use bench_test::options::engine::EngineKind;
+use bench_test::store::invocation::Invocation;
+use bench_test::{listing, text};
+use jiff::Timestamp;
+
+pub use self::timeouts::logged_timeouts;
+use super::sweep::CSV_FILE;
+use crate::engine::EngineResult;
+use crate::engine::child::stored;
+use crate::record::csv_file::CsvFile;
+use crate::record::distribution::LatencyFile;
+use crate::record::parameter_columns::ParameterColumns;
+use crate::record::{MaybeMissing as _, Measured, RunRecord, number_repetitions, results_edn};
+use crate::spec::{Node, RunSpec};
+
+const RESULTS_FILE: &str = "results.edn";
+/// The links of a store, which a copy may have turned into folders.
+const LINKS: [&str; 2] = ["latest", "current"];
+
+/// The folder of a run, or a file of results by itself.
+#[derive(Clone, Debug)]
+pub struct StoredRun {
+    pub path: PathBuf,
+    is_folder: bool,
+}
+
+impl StoredRun {
+    /// Returns the run at `path`, which is its folder or one of its files.
+    pub fn at(path: &Path) -> Option<StoredRun> {
+        const FILES: [&str; 4] = [RESULTS_FILE, "history.edn", "jepsen.log", "settings.edn"];
+        if !path.is_file() {
+            let is_run = FILES.iter().any(|name| path.join(name).is_file());
+            return is_run.then(|| StoredRun { path: path.to_owned(), is_folder: true });
+        }
+        if !FILES.iter().any(|name| path.ends_with(name)) {
+            return Some(StoredRun { path: path.to_owned(), is_folder: false });
+        }
+        StoredRun::at(path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new(".")))
+    }
+
+    /// Lists the runs that `path` stands for: a run, or those of a store in order of time.
+    pub fn all_in(path: &Path) -> Vec<StoredRun> {
+        fn below(path: &Path, depth: usize) -> Vec<StoredRun> {
+            match StoredRun::at(path) {
+                Some(run) => vec![run],
+                None if depth == 0 => Vec::new(),
+                None => {
+                    let inner =
+                        listing::paths(path).into_iter().filter(|path| path.is_dir() && !is_link(path));
+                    inner.flat_map(|folder| below(&folder, depth - 1)).collect()
+                }
+            }
+        }
+        let store = path.join("store");
+        let mut runs = below(if store.is_dir() && StoredRun::at(path).is_none() { &store } else { path }, 2);
+        runs.sort_by_cached_key(|run| (run.started_at(), run.path.clone()));
+        runs
+    }
+
+    /// Returns the time in the name of the run's folder.
+    fn started_at(&self) -> Option<Timestamp> {
+        let name = self.path.canonicalize().ok()?.file_name()?.to_str()?.replace('Z', "+0000");
+        Timestamp::strptime("%Y%m%dT%H%M%S%.f%z", name).ok()
+    }
+
+    /// Returns the folder `store` that contains the run, if one does.
+    pub fn store(&self) -> Option<PathBuf> {
+        let path = self.path.canonicalize().ok()?;
+        path.ancestors().take(3).find(|folder| folder.ends_with("store")).map(Path::to_owned)
+    }
+
+    pub fn results(&self) -> PathBuf {
+        if self.is_folder { self.path.join(RESULTS_FILE) } else { self.path.clone() }
+    }
+
+    fn folder(&self) -> Option<&Path> {
+        self.is_folder.then_some(&self.path)
+    }
+
+    /// Reads the engine, the node and the settings, as far as the run recorded them.
+    pub fn spec(&self) -> anyhow::Result<RunSpec> {
+        let invocation = self.folder().map(Invocation::read).unwrap_or_default();
+        let node = Node::Program(invocation.flag("bin").unwrap_or_else(|| "node".into()));
+        let settings = invocation.settings();
+        let Some(settings) =
+            settings.with_context(|| format!("cannot read the settings of {}", self.path.display()))?
+        else {
+            let mut run = RunSpec::without_settings(node);
+            run.settings.workload = self.workload().unwrap_or_default();
+            return Ok(run);
+        };
+        let engine = invocation.engine().unwrap_or(EngineKind::Maelstrom);
+        Ok(RunSpec {
+            settings,
+            args: invocation.node_args(),
+            seed: invocation.flag("seed"),
+            ..RunSpec::of(engine, node)
+        })
+    }
+
+    /// Tells the workload of a run without a log from its operations.
+    fn workload(&self) -> Option<WorkloadKind> {
+        let from_results = || {
+            let results = results_edn::parse(&text::read(&self.results()).ok()?).ok()?;
+            results.at(&[":workload", ":stable-count"])?;
+            let has_adds = results.at(&[":stats", ":by-f", ":add"]).is_some();
+            Some(if has_adds { WorkloadKind::GSet } else { WorkloadKind::Broadcast })
+        };
+        let from_history =
+            || history::file::workload_of(&text::read(&self.folder()?.join("history.edn")).ok()?, None);
+        from_results().or_else(from_history)
+    }
+
+    /// Judges and measures the run. The record has no batch timeout yet.
+    ///
+    /// # Errors
+    /// If nothing shows that the files are those of a run. A run that failed is no error.
+    pub fn record(&self) -> anyhow::Result<RunRecord> {
+        let run = self.spec()?;
+        let EngineResult { outcome, timer_p99, distribution, .. } =
+            stored::measure(&run, self.folder(), &self.results())?;
+        let log = self.path.join("jepsen.log").canonicalize();
+        let measured = Measured {
+            status: outcome.status(),
+            reason: outcome.reason().to_owned(),
+            figures: outcome.metrics().cloned(),
+            distribution,
+            timer_p99,
+            late: timer_p99.map(|p99| crate::analysis::lateness::is_late(&run, p99)),
+            started_at: self.started_at(),
+            duration: Duration::MISSING,
+            attempts: 1,
+            log: log.map(|log| log.display().to_string()).unwrap_or_default(),
+            ..Measured::default()
+        };
+        Ok(RunRecord { run, measured })
+    }
+}
+
+fn is_link(path: &Path) -> bool {
+    LINKS.iter().any(|name| path.ends_with(name))
+}
+
+/// Lists the runs of `paths`, each once.
+pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
+    // A shell's `store/broadcast/*` includes the link.
+    let is_globbed =
+        |link: &PathBuf| is_link(link) && paths.iter().any(|it| !is_link(it) && it.parent() == link.parent());
+    let mut runs = Vec::new();
+    for path in paths.iter().filter(|path| !is_globbed(path)) {
+        let (found, shown) = (StoredRun::all_in(path), path.display());
+        ensure!(path.exists(), "{shown} does not exist; name a store, the folder of a run, or a results.edn");
+        ensure!(
+            !found.is_empty(),
+            "{shown} has no runs; name a store, the folder of a run, or a results.edn"
+        );
+        runs.extend(found);
+    }
+    let mut seen = HashSet::new();
+    runs.retain(|run| seen.insert(run.path.canonicalize().unwrap_or_else(|_| run.path.clone())));
+    Ok(runs)
+}
+
+/// Gives each record its batch timeout. Runs with the same one become repetitions.
+pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Duration]) {
+    let mut by_series: HashMap<String, HashSet<Duration>> = HashMap::new();
+    for (record, timeout) in records.iter_mut().zip(timeouts) {
+        record.run.batch_timeout = Some(*timeout);
+        by_series.entry(record.series()).or_default().insert(*timeout);
+    }
+    // A program for each timeout, such as `node-100` and `node-200`, is one node.
+    let distinct: HashSet<_> = timeouts.iter().collect();
+    if by_series.len() > 1
+        && by_series.len() == distinct.len()
+        && by_series.values().all(|own| own.len() == 1)
+    {
+        records.iter_mut().for_each(|record| record.run.label = Some("node".to_owned()));
+    }
+    number_repetitions(records);
+}
+
+/// Writes the tables of a sweep into `folder`.
+pub fn write(folder: &Path, records: &[RunRecord]) -> anyhow::Result<()> {
+    fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    let (mut csv, _) = CsvFile::open(&folder.join(CSV_FILE), ParameterColumns::default(), false, false)?;
+    if records.iter().any(|record| record.measured.distribution.is_some()) {
+        LatencyFile::open(folder, ParameterColumns::default(), false)?.append(records)?;
+    }
+    csv.rewrite(records)
+}

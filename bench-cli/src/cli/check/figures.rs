@@ -1,0 +1,88 @@
+//! The figures in the `results.edn` of a stored run, and whether they pass a challenge.
+
+use std::path::Path;
+
+use bench_harness::checker::Validity;
+use bench_sweep::campaign::import::StoredRun;
+use bench_sweep::record::{Metrics, results};
+use bench_sweep::spec::RunSpec;
+use bench_test::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
+use bench_test::errln;
+use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
+use bench_test::options::durations::milliseconds;
+use bench_test::store::recorded::folder_of_run;
+
+pub(super) struct Stored {
+    run: RunSpec,
+    metrics: Metrics,
+    has_history: bool,
+}
+
+impl Stored {
+    /// Reads the run that `path` names. Returns `None` if it has no results.
+    pub(super) fn read(path: &Path) -> Option<Stored> {
+        let stored = StoredRun::at(&if path.is_dir() { folder_of_run(path) } else { path.to_owned() })?;
+        let run = stored.spec().ok()?;
+        let metrics = results::read(&stored.results(), run.settings.workload).ok()?;
+        Some(Stored { run, metrics, has_history: stored.path.join("history.edn").exists() })
+    }
+
+    /// Returns the stored verdict, if there is no history to check.
+    pub(super) fn validity_without_history(&self) -> Option<Validity> {
+        (!self.has_history).then_some(self.metrics.validity)
+    }
+
+    /// Judges a valid run, and returns whether it meets the limits.
+    fn judge(&self, challenge: &'static Challenge) -> bool {
+        let Stored { run, metrics, .. } = self;
+        let [median_ms, max_ms] =
+            metrics.stable.map_or([f64::INFINITY; 2], |it| [it.p50, it.max].map(milliseconds));
+        let msgs_per_op = metrics.msgs_per_op.unwrap_or(f64::INFINITY);
+        let efficiency = |limits| ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms };
+        let verdict = ChallengeVerdict {
+            challenge,
+            outcome: challenge.limits.map_or(ChallengeOutcome::Passed, efficiency),
+        };
+        let deviations = challenge.last_stage().deviations(&run.settings, None);
+        if !verdict.is_passed() || deviations.is_empty() {
+            errln!("{verdict}");
+        } else if run.has_settings() {
+            errln!("{}", ChallengeVerdict { challenge, outcome: ChallengeOutcome::Deviates(deviations) });
+        } else {
+            let (name, flags) = (challenge.name, challenge.last_stage().flags());
+            errln!(
+                "This run is within the limits of challenge {name}, but no log shows that it had {flags}."
+            );
+        }
+        verdict.is_passed()
+    }
+}
+
+/// Formats msgs/op, and the median and max of the stable latencies, as far as the run has them.
+pub(in crate::cli) fn figures(metrics: &Metrics) -> String {
+    let messages = metrics.msgs_per_op.map(|messages| format!("{messages:.2} msgs/op"));
+    let latencies =
+        metrics.stable.map(|it| format!("median {} ms, max {} ms", it.p50.as_millis(), it.max.as_millis()));
+    messages.into_iter().chain(latencies).collect::<Vec<_>>().join(", ")
+}
+
+/// Prints the figures and the verdict on `challenge`. Returns the exit status, given that of the history's check.
+pub(super) fn report(stored: Option<&Stored>, challenge: Option<&'static Challenge>, status: u8) -> u8 {
+    if let Some(figures) = stored.map(|stored| figures(&stored.metrics)).filter(|text| !text.is_empty()) {
+        errln!("\n{figures}");
+    }
+    let Some(challenge) = challenge.filter(|_| status != BAD_ARGUMENTS_STATUS) else { return status };
+    let name = challenge.name;
+    match stored {
+        _ if status != Validity::Valid.exit_status() => {
+            errln!("Challenge {name} is not passed, since that needs a valid run.");
+            status
+        }
+        Some(stored) if stored.judge(challenge) => status,
+        Some(_) => Validity::Invalid.exit_status(),
+        None => {
+            errln!("\nCannot decide challenge {name}: there is no readable results.edn beside the history.");
+            Validity::Unknown.exit_status()
+        }
+    }
+}
