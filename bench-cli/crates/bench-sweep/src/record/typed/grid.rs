@@ -104,9 +104,18 @@ pub(super) fn split(text: &str) -> Option<(Row, Vec<Row>)> {
             // A row of units, or one of a failed run, may come between.
             let mut below = rows[index + 1..].iter().take(3).enumerate();
             let (distance, first) = below.find(|(_, row)| row.numbers() > 0 && row.filled().count() > 1)?;
+            let known = header.known_headings();
             let fits = !is_aligned || first.cells.len() == header.cells.len();
             (fits && header.numbers() == 0 && header.filled().count() > 1).then(|| {
-                (header.known_headings(), !is_aligned, first.numbers(), Reverse(distance), Reverse(index))
+                (
+                    known > 0,
+                    !is_aligned,
+                    delimiter != Delimiter::Blanks(" "),
+                    known,
+                    first.numbers(),
+                    Reverse(distance),
+                    Reverse(index),
+                )
             })
         };
         let (rank, index) =

@@ -72,7 +72,7 @@ impl Heading {
             "timeout timeouts batchtimeout interval delay period window tick timer wait linger";
         const ASIDES: &str = "run runs rep repetition repeat trial attempt seed id no index unnamed date time started \
                               note notes comment comments remark remarks operations count lost mean avg average min \
-                              minimum p0 p90 p99.9 stddev std sd stable 3d 3e engine latency latencies";
+                              minimum p0 p90 p99.9 stddev std sd stable 3d 3e pass passes passed result engine latency latencies";
         let is_spread = self.has("stddev stdev std sd error ci limit target");
         let is_ratio = self.has(MESSAGES) && self.has("op ops operation operations request req");
         if is_ratio || self.has("mpo msgsperop") {

@@ -174,18 +174,24 @@ impl Reader {
             constant.for_each(|column| column.role = Role::Aside);
         }
         let first_metric = all.iter().position(|column| column.role.is_metric()).unwrap_or(all.len());
-        let has_leading_axis = all[..first_metric].iter().any(is_axis);
-        let timeouts = all.iter().find(|column| is_timer(column)).map(|column| self.counts(column).len());
-        // Parameters usually come before the metrics. Elsewhere, a measurement differs from one by its odd values.
+        if !all.iter().any(|column| is_timer(column) || is_axis(column)) && first_metric < all.len() {
+            // Without another parameter, a plain `latency` is that of the network.
+            let network = all[..first_metric].iter_mut().filter(|column| column.heading.name() == "latency");
+            network.for_each(|column| column.role = Role::Other);
+        }
+        let leading = |column: &&Column| column.index < first_metric && is_axis(column);
+        let main = all.iter().find(|column| is_timer(column)).or_else(|| all.iter().find(leading));
+        // A further parameter repeats its values, unlike a measurement, and tells rows with the same main one apart.
         let is_parameter = |column: &Column| {
+            let Some(main) = main.filter(|main| main.index != column.index) else { return is_axis(column) };
             let counts = self.counts(column);
             let is_grid = counts.iter().all(|(cell, count)| *count > 1 && !cell.is_empty());
-            let is_leading = column.index < first_metric;
-            let is_needed = match timeouts {
-                Some(timeouts) => is_leading && timeouts < self.rows.len() && counts.len() < self.rows.len(),
-                None => is_leading || !has_leading_axis && self.is_numeric(column),
-            };
-            varies(column) && (is_grid || is_needed)
+            let is_needed = self.counts(main).len() < self.rows.len();
+            varies(column)
+                && match column.index < first_metric {
+                    true => is_grid || is_needed && counts.len() < self.rows.len(),
+                    false => is_grid && is_needed,
+                }
         };
         let (used, unused): (Vec<Column>, Vec<Column>) =
             all.iter().cloned().partition(|column| match column.role {

@@ -60,6 +60,8 @@ fn parameters_are_told_from_measurements() {
     assert_eq!(names("run,max fanout,median,cpu\n1,2,500,7\n2,3,400,9\n"), ["max_fanout"]);
     assert_eq!(names("topology,timeout,max,cpu\na,1,5,1\na,2,6,2\nb,1,7,3\nb,2,8,4\n"), ["topology"]);
     assert_eq!(names("timeout,fanout,max\n50,1,5\n50,2,6\n"), ["fanout"]);
+    assert_eq!(names("fanout,hops,max,fast\n1,9,5,no\n2,5,6,no\n3,4,7,yes\n4,3,8,yes\n"), ["fanout"]);
+    assert_eq!(names("latency (ms),max\n10,50\n20,90\n"), ["latency"]);
     assert!(names("timeout,max,cpu\n1,5,1\n1,6,2\n2,7,3\n").is_empty());
 }
 
