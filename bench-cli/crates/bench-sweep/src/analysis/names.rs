@@ -27,6 +27,8 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
     // The series name already includes the strategy.
     all.retain(|parameter| *parameter != Parameter::Strategy);
     all.sort_by_key(|parameter| !matches!(parameter, Parameter::Setting(_)));
+    let varying = Parameter::varying(one.iter().chain(other).map(|record| &record.run));
+    all.retain(|parameter| !matches!(parameter, Parameter::Setting(_)) || varying.contains(parameter));
     let parameters = all.iter().map(|parameter| {
         differing(&|record| parameter.label(&record.run), &|record| parameter.of(&record.run))
     });

@@ -158,8 +158,14 @@ impl Parameter {
     /// Returns the parameters whose value differs between `runs`.
     pub fn varying<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Vec<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
-        let varies =
-            |parameter: &Parameter| runs.iter().any(|run| parameter.of(run) != parameter.of(runs[0]));
+        let varies = |parameter: &Parameter| {
+            // The node count alone sets runs with unknown settings apart, which keeps names short.
+            let needs_settings =
+                matches!(parameter, Parameter::Setting(setting) if setting.name != "node_count");
+            let mut values =
+                runs.iter().filter(|run| !needs_settings || run.has_settings()).map(|run| parameter.of(run));
+            values.next().is_some_and(|first| values.any(|value| value != first))
+        };
         Parameter::all(runs.iter().copied()).into_iter().filter(varies).collect()
     }
 
