@@ -7,6 +7,7 @@
 mod backend;
 pub mod child;
 pub mod in_process;
+mod jvm;
 pub mod locate;
 pub mod programs;
 
@@ -111,7 +112,8 @@ impl Engine {
             EngineKind::Maelstrom => {
                 let launcher = programs.maelstrom()?;
                 let version = launcher.jar().and_then(|jar| locate::version(&jar).ok()?).unwrap_or_default();
-                let Launcher { program, leading_args, .. } = launcher;
+                let Launcher { program, leading_args, .. } =
+                    jvm::tuned(launcher, |name| std::env::var(name).ok());
                 return Ok(Engine { kind, version, program, leading_args });
             }
             EngineKind::Embedded => programs.startable()?.to_owned(),

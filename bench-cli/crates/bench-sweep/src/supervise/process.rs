@@ -46,11 +46,11 @@ pub async fn supervise(
     stop: StopSignal,
     mut on_tick: impl FnMut() + Send,
 ) -> io::Result<Exit> {
-    let is_hung = || {
+    let mut is_hung = || {
         on_tick();
         false
     };
-    supervise_until(command, deadline, stop, is_hung).await
+    supervise_until(command, deadline, stop, |_| is_hung()).await
 }
 
 /// Like [`supervise`], but the process also times out once `is_hung` returns true at a tick.
@@ -58,12 +58,13 @@ pub(crate) async fn supervise_until(
     mut command: Command,
     deadline: Duration,
     mut stop: StopSignal,
-    mut is_hung: impl FnMut() -> bool + Send,
+    mut is_hung: impl FnMut(u32) -> bool + Send,
 ) -> io::Result<Exit> {
     capabilities::drop_sys_time()?;
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
     // Dropping `group` kills the group on every exit path, including a panic.
-    let group = ProcessGroup::led_by(child.id().expect("nobody has waited for it"));
+    let leader = child.id().expect("nobody has waited for it");
+    let group = ProcessGroup::led_by(leader);
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let deadline = sleep(deadline);
@@ -77,12 +78,19 @@ pub(crate) async fn supervise_until(
                 return Ok(Exit::Interrupted);
             }
             () = &mut deadline => break,
-            _ = ticks.tick() => if is_hung() { break },
+            _ = ticks.tick() => if is_hung(leader) { break },
         }
     }
     log::info!("{group} has reached its deadline");
     terminate(&group, &mut child, &mut stop).await;
     Ok(Exit::TimedOut)
+}
+
+/// Gives the group of `leader` the lowest priority.
+pub(crate) fn deprioritise(leader: u32) {
+    if let Some(group) = i32::try_from(leader).ok().and_then(rustix::process::Pid::from_raw) {
+        let _ = rustix::process::setpriority_pgrp(Some(group), 19);
+    }
 }
 
 /// Returns the CPU time (user and system) of all reaped descendants of this process.

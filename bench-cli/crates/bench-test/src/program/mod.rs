@@ -101,7 +101,9 @@ impl Unrunnable {
             Err(_) => Some(Unrunnable::from_missing_path(&bin.to_string_lossy())),
             Ok(metadata) if metadata.is_dir() => Some(Unrunnable::new(
                 "is a directory",
-                format!("name the program in it: --bin {quoted}/PROGRAM, or have it built: --source {quoted}"),
+                format!(
+                    "name the program in it: --bin {quoted}/PROGRAM, or have it built: --source {quoted}"
+                ),
             )),
             Ok(_) if is_executable(bin) => None,
             Ok(_) => Some(Unrunnable::from_source_file(bin).unwrap_or_else(|| {

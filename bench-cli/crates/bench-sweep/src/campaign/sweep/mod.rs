@@ -353,7 +353,8 @@ impl Prepared {
             observer,
         };
         let Options { deadline, latest_start, .. } = *options;
-        let schedule = Schedule { jobs, start_cost, deadline, latest_start };
+        let overlaps = spec.backend() == Backend::Maelstrom && options.jobs.is_none();
+        let schedule = Schedule { jobs, start_cost, deadline, latest_start, overlaps };
         let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
         recorder.observer.on(Event::Ended)?;
         let Recorder { records, futility, .. } = recorder;

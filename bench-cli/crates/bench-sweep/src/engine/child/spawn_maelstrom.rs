@@ -25,7 +25,7 @@ use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
 use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
-use crate::supervise::process::{Exit, supervise_until};
+use crate::supervise::process::{Exit, deprioritise, supervise_until};
 
 impl Engine {
     /// Builds the child's command, and creates its log file and data folder.
@@ -106,8 +106,12 @@ impl Engine {
         // Without a deadline, only a run that has stopped advancing is killed.
         let max_silence =
             (request.deadline == Duration::MAX).then(|| default_deadline(&request.run.settings));
-        let is_hung = || {
+        let is_hung = |leader| {
             if let Some(phase) = phases.poll() {
+                // Maelstrom's checkers use all cores, while the next run may already be measuring.
+                if phase == Phase::Checking && self.backend(&request.run) == Backend::Maelstrom {
+                    deprioritise(leader);
+                }
                 progress.enter(phase);
             }
             max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use anyhow::{Context as _, bail};
-use bench_harness::settings::{NodeCommand, Settings};
+use bench_harness::settings::{Faults, NodeCommand, Settings};
 use bench_test::parallel::cores;
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
@@ -96,6 +96,8 @@ pub(super) struct Schedule {
     pub deadline: Option<Duration>,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
+    /// Whether the next run starts while one waits for its final reads.
+    pub overlaps: bool,
 }
 
 /// Executes `jobs` in order, until all have ended or `stop` is signalled. Retries are deferred to a later
@@ -137,7 +139,10 @@ pub(super) async fn execute<E: Execute>(
         }
         tokio::select! {
             biased;
-            Some((index, phase)) = phases.recv() => events.on(Event::Entered(index, phase))?,
+            Some((index, phase)) = phases.recv() => {
+                scheduler.entered(index, phase, &jobs[index]);
+                events.on(Event::Entered(index, phase))?;
+            }
             ended = scheduler.tasks.join_next_with_id() => match ended {
                 Some(ended) => scheduler.ended(ended, jobs, events)?,
                 None if scheduler.again.is_empty() || !scheduler.has_room() => return Ok(scheduler.jobs),
@@ -175,9 +180,21 @@ impl<E: Execute> Scheduler<'_, E> {
     }
 
     fn has_room(&self) -> bool {
-        self.tasks.len() < self.limit().get()
+        // Only one run may linger, which bounds the memory.
+        let lingering = usize::from(self.running.values().any(|run| run.is_lingering));
+        self.tasks.len() < self.limit().get() + lingering
+            && self.running.values().filter(|run| !run.is_lingering).count() < self.limit().get()
             && self.stop.current() == Stop::No
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
+    }
+
+    /// Lets the next run start once a run has invoked its last operation. After faults, the nodes still have work to do.
+    fn entered(&mut self, index: usize, phase: Phase, job: &Job) {
+        let is_over = matches!(phase, Phase::Recovery | Phase::Checking)
+            && job.run.settings.nemesis.faults == Faults::default();
+        for run in self.running.values_mut().filter(|run| run.index == index) {
+            run.is_lingering = is_over && self.schedule.overlaps && self.pass == 0;
+        }
     }
 
     /// Starts a new pass over the runs that need repeating.
@@ -201,7 +218,15 @@ impl<E: Execute> Scheduler<'_, E> {
         let (engine, stop) = (self.engine.clone(), self.stop.clone());
         let progress = Progress::new(index, self.phases.clone());
         let task = self.tasks.spawn(async move { engine.run(request, progress, stop).await });
-        let started = Started { index, at: jiff::Timestamp::now(), clock: Instant::now() };
+        self.running.values_mut().for_each(|run| run.has_overlapped |= run.is_lingering);
+        let has_overlapped = self.running.values().any(|run| run.is_lingering);
+        let started = Started {
+            index,
+            at: jiff::Timestamp::now(),
+            clock: Instant::now(),
+            is_lingering: false,
+            has_overlapped,
+        };
         self.running.insert(task.id(), started);
         Ok(())
     }
@@ -238,7 +263,8 @@ impl<E: Execute> Scheduler<'_, E> {
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
         // Parallel runs may have delayed this one, so retry it once with less parallelism. Lateness excuses no failure.
         let was_delayed = is_late && status == Status::Ok || finished.is_slow_start;
-        let was_disturbed = attempts == 1 && self.limit() > NonZeroUsize::MIN && was_delayed;
+        let was_disturbed =
+            attempts == 1 && (self.limit() > NonZeroUsize::MIN || started.has_overlapped) && was_delayed;
         if was_disturbed || (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
             log::warn!("run {} starts again after attempt {attempts}: {reason}", job.name);
             self.again.push_back(started.index);
@@ -276,6 +302,9 @@ struct Started {
     index: usize,
     at: jiff::Timestamp,
     clock: Instant,
+    /// Whether the run has ended its operations, and no longer counts against the limit.
+    is_lingering: bool,
+    has_overlapped: bool,
 }
 
 /// Creates an empty directory for the run if it needs one, and builds the request for the engine.

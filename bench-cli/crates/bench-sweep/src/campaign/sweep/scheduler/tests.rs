@@ -65,6 +65,10 @@ impl Execute for Mock {
             };
             return Ok(EngineResult { timer_p99: Some(late), ..outcome.into() });
         }
+        if ms % 10 == 5 {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            progress.enter(Phase::Recovery);
+        }
         let ended = tokio::select! {
             () = stop.at_least(Stop::Soon) => Err(Interrupted),
             () = tokio::time::sleep(Duration::from_millis(ms)) => {
@@ -81,6 +85,7 @@ struct Log {
     lines: Vec<String>,
     attempts: Vec<u32>,
     late: usize,
+    overlaps: bool,
     fail_at: Option<usize>,
     /// The index of the run during which the node is rebuilt.
     mixed: Option<usize>,
@@ -91,7 +96,7 @@ impl Events for Log {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match event {
             Event::Started(index, _) => self.lines.push(format!("start {index}")),
-            Event::Entered(_, phase) => assert_eq!(phase, Phase::Operations),
+            Event::Entered(_, phase) => assert!(matches!(phase, Phase::Operations | Phase::Recovery)),
             Event::Abandoned(index) => self.lines.push(format!("abandon {index}")),
             Event::Paced(jobs, why) => {
                 assert!(!matches!(why, Pace::Cost(0.1..)), "a mock starts no process");
@@ -156,7 +161,13 @@ async fn bench(timeouts: &[u64], at_once: usize, log: Log) -> Bench {
 
 async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let folder = tempfile::tempdir().unwrap();
-    let schedule = Schedule { jobs: at_once, start_cost: Duration::ZERO, deadline: None, latest_start: None };
+    let schedule = Schedule {
+        overlaps: log.overlaps,
+        jobs: at_once,
+        start_cost: Duration::ZERO,
+        deadline: None,
+        latest_start: None,
+    };
     let (sender, receiver) = watch::channel(Stop::No);
     if let Some((_, stop)) = &mut log.stop_at {
         *stop = sender;
@@ -165,6 +176,15 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let result =
         execute(&mock, &jobs(timeouts, folder.path()), &schedule, StopSignal::new(receiver), &mut log).await;
     Bench { mock, log, result }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_run_may_start_during_the_recovery_of_another() {
+    for (overlaps, most) in [(false, 1), (true, 2)] {
+        let bench = bench(&[15, 25, 35, 45], 1, Log { overlaps, ..Log::default() }).await;
+        bench.result.unwrap();
+        assert_eq!(bench.mock.running.lock().unwrap().1, most);
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -232,6 +252,7 @@ async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
     assert_eq!(*bench.mock.deadlines.lock().unwrap(), [of_engine]);
     let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
     let schedule = Schedule {
+        overlaps: false,
         jobs: jobs_of_one,
         start_cost: Duration::ZERO,
         deadline: Some(Duration::from_secs(1)),
@@ -271,7 +292,13 @@ async fn no_run_starts_after_the_latest_start() {
     let folder = tempfile::tempdir().unwrap();
     let latest_start = Some(Instant::now() - Duration::from_millis(1));
     let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
-    let schedule = Schedule { jobs: jobs_of_one, start_cost: Duration::ZERO, deadline: None, latest_start };
+    let schedule = Schedule {
+        overlaps: false,
+        jobs: jobs_of_one,
+        start_cost: Duration::ZERO,
+        deadline: None,
+        latest_start,
+    };
     let mut log = Log::default();
     let mock = Arc::new(Mock::default());
     let ended = execute(&mock, &jobs(&[10], folder.path()), &schedule, StopSignal::never(), &mut log).await;
