@@ -143,7 +143,9 @@ impl<'a> Code<'a> {
         if self.text(index.wrapping_sub(2)) == "define" {
             return Some(index - 1);
         }
-        let mut line = (0..index).rev().take_while(|at| self.tokens[*at].line == self.tokens[index].line);
+        // A chain of methods continues the line above.
+        let continues = |at: &usize| self.tokens[*at].line == self.tokens[at + 1].line || self.text(at + 1) == ".";
+        let mut line = (0..index).rev().take_while(continues);
         self.assigned(line.find(|at| is_among("= := :", self.text(*at)))?)
     }
 
