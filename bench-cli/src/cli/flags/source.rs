@@ -41,11 +41,10 @@ pub(super) fn open(
     let (run, mut notes) = (spec.first_run()?, Vec::new());
     if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) && source.lacks_timeout() {
         let node = NodeCommand { bin: path.clone(), args: run.args.clone(), env: run.env.clone() };
-        notes = source.find_timeout(&Conditions {
-            settings: &run.settings,
-            node: &node,
-            values: &run.values(),
-        })?;
+        notes = source.find_timeout(
+            &Conditions { settings: &run.settings, node: &node, values: &run.values() },
+            is_quiet,
+        )?;
     }
     if !is_quiet {
         source.announce(&notes);

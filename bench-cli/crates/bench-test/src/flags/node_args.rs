@@ -92,7 +92,7 @@ impl NodeArgs {
             .any(|text| template::uses(text, BATCH_TIMEOUT));
         let mut notes = Vec::new();
         if is_given(BATCH_TIMEOUT) && !is_passed && source.lacks_timeout() {
-            notes = source.find_timeout(&Conditions { settings, node, values: &values })?;
+            notes = source.find_timeout(&Conditions { settings, node, values: &values }, is_quiet)?;
         }
         if !is_quiet {
             source.announce(&notes);

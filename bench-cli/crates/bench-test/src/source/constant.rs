@@ -284,7 +284,11 @@ mod tests {
                 "const T: u32 = 250000u32;\nDuration::from_micros(T as u64)",
             ),
             ("a.rs", "if last.elapsed().as_millis() > 300 {", "if last.elapsed().as_millis() > 250 {"),
-            ("a.rs", "let t = var(\"T\")\n.unwrap_or(300);\nfrom_millis(t)", "let t = var(\"T\")\n.unwrap_or(250);\nfrom_millis(t)"),
+            (
+                "a.rs",
+                "let t = var(\"T\")\n.unwrap_or(300);\nfrom_millis(t)",
+                "let t = var(\"T\")\n.unwrap_or(250);\nfrom_millis(t)",
+            ),
             ("a.py", "await asyncio.sleep(1)", "await asyncio.sleep(0.25)"),
             ("a.py", "T = 150\ntime.sleep(T / 1000)", "T = 250\ntime.sleep(T / 1000)"),
             (

@@ -201,7 +201,14 @@ impl Source {
     }
 
     /// Finds the batch timeout by experiment, and varies it. Returns a line on each runner-up.
-    pub fn find_timeout(&mut self, conditions: &Conditions<'_>) -> anyhow::Result<Vec<String>> {
+    pub fn find_timeout(
+        &mut self,
+        conditions: &Conditions<'_>,
+        is_quiet: bool,
+    ) -> anyhow::Result<Vec<String>> {
+        if !is_quiet && std::io::IsTerminal::is_terminal(&std::io::stderr()) {
+            errln!("finding the batch timeout: building the node with each of its durations doubled");
+        }
         let (constant, effects) = self.experiment(conditions)?;
         let vary = |constant: &Constant| self.vary(&Varied::new(BATCH_TIMEOUT, constant, None));
         if constant.ms().is_none() {

@@ -144,7 +144,8 @@ impl<'a> Code<'a> {
             return Some(index - 1);
         }
         // A chain of methods continues the line above.
-        let continues = |at: &usize| self.tokens[*at].line == self.tokens[at + 1].line || self.text(at + 1) == ".";
+        let continues =
+            |at: &usize| self.tokens[*at].line == self.tokens[at + 1].line || self.text(at + 1) == ".";
         let mut line = (0..index).rev().take_while(continues);
         self.assigned(line.find(|at| is_among("= := :", self.text(*at)))?)
     }
