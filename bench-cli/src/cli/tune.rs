@@ -58,6 +58,7 @@ use super::usage::one_of;
 #[command(mut_arg("strategy", |arg| arg.long_help(strategies_help(STRATEGIES))))]
 #[command(mut_arg("spec", |arg| arg.help(SPEC_HELP).long_help(SPEC_HELP).hide_short_help(false)))]
 #[command(mut_arg("sample", |arg| arg.hide(true)))]
+#[command(mut_arg("jobs", |arg| arg.hide_short_help(true)))]
 #[command(mut_arg("repetitions", |arg| arg.help(repetitions_help()).hide_short_help(true)))]
 #[command(mut_arg("seed", |arg| arg.help(description::SEED_HELP)))]
 #[command(after_help = "Examples:

@@ -7,7 +7,7 @@ use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::plain_name;
 use bench_test::options::shell;
 use bench_test::outln;
-use bench_test::source::Source;
+use bench_test::source::{Change, Source};
 
 use super::artifacts;
 
@@ -32,7 +32,11 @@ pub(crate) fn write(
     folder: &Path,
     qualifier: Option<&str>,
 ) -> anyhow::Result<String> {
-    let (patch, base) = source.patch(&run.values())?;
+    let ((changes, base), mut patch) = (source.changes(&run.values())?, Vec::new());
+    for Change { path, old, new } in &changes {
+        patch.extend(format!("--- a/{0}\n+++ b/{0}\n", path.display()).bytes());
+        similar::TextDiff::from_lines(*old, &new[..]).unified_diff().to_writer(&mut patch)?;
+    }
     if patch.is_empty() {
         return Ok("the source needs no change".to_owned());
     }

@@ -92,6 +92,14 @@ pub struct Source {
     built: Mutex<HashSet<PathBuf>>,
 }
 
+/// A source file before and after its edits.
+#[derive(Debug)]
+pub struct Change<'a> {
+    pub path: PathBuf,
+    pub old: &'a [u8],
+    pub new: Vec<u8>,
+}
+
 #[derive(Debug)]
 struct File {
     path: PathBuf,
@@ -346,24 +354,21 @@ impl Source {
         Ok(program)
     }
 
-    /// Returns the patch that gives the source a configuration, and the folder in which it applies. The patch is empty if
-    /// the source has those values.
-    pub fn patch(&self, values: &Values) -> anyhow::Result<(Vec<u8>, PathBuf)> {
+    /// Returns the files that a configuration changes, and a folder that contains them all.
+    pub fn changes(&self, values: &Values) -> anyhow::Result<(Vec<Change<'_>>, PathBuf)> {
         let edits = self.edits(values)?;
         let changed: Vec<_> = self.contents(&edits).filter(|(file, bytes)| file.bytes != *bytes).collect();
         let here = std::env::current_dir()?.canonicalize()?;
         let has_all = |folder: &&Path| changed.iter().all(|(file, _)| file.path.starts_with(folder));
         let base =
             std::iter::once(&*here).chain(self.project.folder.ancestors()).find(has_all).unwrap_or(&here);
-        let mut patch = Vec::new();
-        for (file, bytes) in &changed {
-            let name = relative(&file.path, base);
-            patch.extend(format!("--- a/{0}\n+++ b/{0}\n", name.display()).bytes());
-            similar::TextDiff::from_lines(&file.bytes[..], &bytes[..])
-                .unified_diff()
-                .to_writer(&mut patch)?;
-        }
-        Ok((patch, shown(base)))
+        let base = base.to_owned();
+        let changes = changed.into_iter().map(|(file, new)| Change {
+            path: relative(&file.path, &base),
+            old: &file.bytes,
+            new,
+        });
+        Ok((changes.collect(), shown(&base)))
     }
 }
 

@@ -101,7 +101,8 @@ pub(super) fn build(build: &Build<'_>, arguments: &[String], program: &Path) -> 
     let mut go = go(folder, scratch.path())?;
     go.args(["build", "-buildvcs=false", "-overlay"]).arg(overlay).arg("-o").arg(program);
     // Linking without debug information takes half the time.
-    go.args((build.profile == Profile::Release).then_some("-ldflags=-w"));
+    let has_own_flags = std::env::var("GOFLAGS").is_ok_and(|flags| flags.contains("ldflags"));
+    go.args((build.profile == Profile::Release && !has_own_flags).then_some("-ldflags=-w"));
     let built = output(go.args(arguments), Some(scratch.path()));
     // Go names files relative to the package, or to the overlay.
     let own = |line: &str| match line.split_once(".go:").and_then(|(file, rest)| {
