@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::hash::Hasher as _;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, ensure};
-use siphasher::sip::SipHasher13;
 
 use crate::listing;
 
@@ -56,14 +54,13 @@ pub(super) fn walk(root: &Path) -> anyhow::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Hashes `parts`. Digests are stored, so the hash must be stable across Rust versions.
+/// Hashes `parts` with FNV-1a. Digests are stored, so the hash must be stable across Rust versions.
 pub(super) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> String {
-    let mut hasher = SipHasher13::new();
-    for part in parts {
-        hasher.write(&(part.as_ref().len() as u64).to_le_bytes());
-        hasher.write(part.as_ref());
-    }
-    format!("{:016x}", hasher.finish())
+    let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+    let hash = parts.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, part| {
+        (part.as_ref().len() as u64).to_le_bytes().iter().chain(part.as_ref()).fold(hash, step)
+    });
+    format!("{hash:016x}")
 }
 
 /// Returns the cache's folder, and removes what has not been used for a week.
