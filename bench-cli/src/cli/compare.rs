@@ -1,36 +1,37 @@
 //! `bench-cli compare`: tests sweeps for significant differences.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_report::comparison::{Comparison, Shown};
 use bench_report::overview::{Overview, Unfinished, sections_markdown, sections_text};
+use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
-use bench_report::plot::rename::{self, Rename};
-use bench_report::{comparison, failures, markdown, plot, slopes, summary};
+use bench_report::{comparison, failures, markdown, plot, ranking, slopes, summary};
 use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures, standings};
-use bench_sweep::analysis::{Series, Warning, names};
-use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::analysis::conclusions::combined::Combined;
+use bench_sweep::analysis::{Series, View, Warning, names};
 use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Limits, Names, Parameter};
+use bench_sweep::spec::{Names, Parameter};
+use bench_test::output::terminal;
 use bench_test::output::wrap::wrapped;
 use bench_test::{errln, out, outln};
 use clap::{Args, ValueEnum};
 
 use super::flags::no_effect;
 use super::gate::{self, SubsetArgs};
-use super::output;
-use super::sweep::read;
+use super::output::files::write_picture;
+use super::sweeps::Sweeps;
+use super::{latest, output};
 
 /// Show significant differences between sweeps
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
+  bench-cli compare
   bench-cli compare results/before results/after
   bench-cli compare results/main results/branch --fail-on-regression
   bench-cli compare results/go results/rust results/zig -o nodes.svg
@@ -44,8 +45,9 @@ Exit status: 1 if the sweeps cannot be read or compared; 2 if the flags are wron
 if such a metric is worse, or a configuration newly fails, has doubled or no longer meets its limits; 4 if \
 runs or metrics are missing, or the runs are so noisy that a doubling could go unnoticed.")]
 pub struct CompareArgs {
-    /// The folders of the sweeps, or their CSVs; the others are compared with the first
-    #[arg(value_name = "SWEEP", num_args = 2.., required = true)]
+    /// The folders of the sweeps, or their CSVs; the others are compared with the first [default: the two latest in
+    /// results or this folder]
+    #[arg(value_name = "SWEEP", num_args = 2..)]
     pub(super) csvs: Vec<PathBuf>,
     /// Format of the differences
     #[arg(long, value_enum, default_value_t = DifferencesFormat::Text)]
@@ -90,54 +92,80 @@ pub(super) enum DifferencesFormat {
 /// Compares each later sweep with the first one, and prints the differences.
 pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
-    run_with(args, &Figure { files: args.output.as_slice(), page: Page::SCREEN, renames: &[] })
+    let mut paths = args.csvs.clone();
+    if paths.is_empty() {
+        paths = latest::two_sweeps(Path::new("."))?.into();
+        let note =
+            format!("comparing the two latest sweeps: {} → {}", paths[0].display(), paths[1].display());
+        args.format.note(&wrapped(&note, output::prose_width()));
+    }
+    let sweeps = Sweeps::read(&paths, Vec::new())?;
+    let Some(file) = &args.output else { return Ok(report(args, &sweeps, None)?.finish()) };
+    let combined = sweeps.combine(View::new(&sweeps.limits()));
+    let outcome = report(args, &sweeps, Some(&combined))?;
+    write_picture(&Figures::from_combined(&combined, Page::SCREEN, &[])?.draw_comparison(&combined)?, file)?;
+    args.format.note(&format!("drew {}\n", file.display()));
+    Ok(outcome.finish())
 }
 
-/// How to draw the compared sweeps.
-pub(super) struct Figure<'a> {
-    /// The files to write, which may be none.
-    pub files: &'a [PathBuf],
-    pub page: Page,
-    pub renames: &'a [Rename],
+impl DifferencesFormat {
+    /// Prints lines that are no part of the result, so that stdout stays a valid JSON or Markdown document.
+    pub(super) fn note(self, lines: &str) {
+        match self {
+            DifferencesFormat::Text => out!("{lines}"),
+            DifferencesFormat::Json | DifferencesFormat::Markdown => errln!("{}", lines.trim_end()),
+        }
+    }
 }
 
-/// Like [`run`], but draws `figure` in place of the file of `--output`.
-pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Result<ExitCode> {
+/// The number of lines after which the first has left a small terminal.
+const SCREEN_LINES: usize = 20;
+
+/// What remains of a comparison after its report.
+pub(super) struct Outcome {
+    status: ExitCode,
+    /// The verdicts, if they have scrolled out of sight.
+    reminder: Option<String>,
+}
+
+impl Outcome {
+    /// Ends the output with the verdicts, and returns the exit status.
+    pub(super) fn finish(self) -> ExitCode {
+        self.reminder.iter().for_each(|verdicts| out!("\n{verdicts}"));
+        self.status
+    }
+}
+
+/// Prints the differences, and then the best configurations of `combined`. With these, the sweeps need no pairs.
+pub(super) fn report(
+    args: &CompareArgs,
+    all: &Sweeps,
+    combined: Option<&Combined<'_>>,
+) -> anyhow::Result<Outcome> {
     if args.subset.subset && !args.fail_on_regression {
         no_effect::warn("--subset", "without --fail-on-regression");
     }
-    let csvs: Vec<PathBuf> = args.csvs.iter().map(|path| csv_of(path)).collect();
-    let stored: Vec<StoredSweep> = csvs.iter().map(|csv| read(csv)).collect::<Result<_, _>>()?;
-    let limits = stored.first().and_then(|first| first.spec.as_ref()).map(|spec| spec.limits.as_slice());
-    let question =
-        CompareOptions::of_limits(limits.unwrap_or_default(), args.threshold.unwrap_or(NEGLIGIBLE));
-    let labels = labels(&csvs);
+    let Sweeps { stored, labels, .. } = all;
+    let question = CompareOptions::of_limits(all.deciding_limits(), args.threshold.unwrap_or(NEGLIGIBLE));
     let gated: Vec<_> =
-        stored.iter().zip(&labels).map(|(sweep, label)| GatedSweep::new(label, sweep)).collect();
-    let mut stored_limits = stored.iter().filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
-    let limits: Option<Vec<Limits>> = stored_limits.find(|limits| !limits.is_empty()).cloned();
+        stored.iter().zip(labels).map(|(sweep, label)| GatedSweep::new(label, sweep)).collect();
     let sweeps: Vec<&[RunRecord]> = stored.iter().map(|sweep| sweep.records.as_slice()).collect();
-    let records = || sweeps.iter().copied().flatten();
-    let settings = || records().map(RunRecord::settings);
-    let limits = limits.map(|all| all.into_iter().map(|limits| limits.at(settings())).collect::<Vec<_>>());
-    let names = Names::among_sweeps(records().map(|record| &record.run));
+    let names = Names::among_sweeps(all.records().map(|record| &record.run));
     let mut groups: Vec<Vec<Series<'_>>> =
         sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
     for (label, series) in labels.iter().zip(&groups) {
         Warning::timing(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
     }
-    for (other, label) in stored.iter().zip(&labels).skip(1) {
+    for (other, label) in stored.iter().zip(labels).skip(1) {
         if have_same_node(&stored[0], other) {
             errln!("note: {} and {label} measured the same build of the node", labels[0]);
         }
     }
-    Warning::mixed_engines(records()).iter().for_each(|warning| errln!("warning: {warning}"));
+    Warning::mixed_engines(all.records()).iter().for_each(|warning| errln!("warning: {warning}"));
     let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();
-    // Report a wrong --rename before anything is printed.
-    rename::across_sweeps(figure.renames, &named)?;
     let others = groups.split_off(1);
     let compared = compare(&question, &groups[0], &others);
-    let limits = limits.unwrap_or_else(|| Series::challenges(&groups[0]).to_vec());
+    let limits = all.limits();
     let gates = match args.fail_on_regression {
         true => regression(&gated[0], &gated[1..], (&question, &limits), args.subset.required()),
         false => Vec::new(),
@@ -146,15 +174,21 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
         let heading = |label: &String| if gates.len() > 1 { format!("{label}: ") } else { String::new() };
         gates.iter().zip(&labels[1..]).map(|(gate, label)| heading(label) + &format(gate)).collect()
     };
-    let apart = compared
-        .iter()
-        .position(Vec::is_empty)
-        .map(|index| nothing_to_compare([(&labels[0], sweeps[0]), (&labels[index + 1], sweeps[index + 1])]));
-    match apart {
-        Some(why) if gates.is_empty() => bail!(why),
-        Some(why) => errln!("warning: {why}"),
-        None => {}
+    for index in (0..others.len()).filter(|&index| compared[index].is_empty()) {
+        let why = nothing_to_compare([(&labels[0], sweeps[0]), (&labels[index + 1], sweeps[index + 1])]);
+        match (gates.is_empty(), combined) {
+            (true, None) => {
+                bail!("{why}\nbench-cli plot draws any sweeps together, without a test of significance")
+            }
+            (true, Some(_)) => errln!("note: no test of significance; {why}"),
+            (false, _) => errln!("warning: {why}"),
+        }
     }
+    // A gate, and a program that reads JSON, get an answer for every sweep.
+    let is_reported = |index: &usize| {
+        !compared[*index].is_empty() || !gates.is_empty() || args.format == DifferencesFormat::Json
+    };
+    let reported = || (0..others.len()).filter(is_reported);
     let new_failures: Vec<_> = others.iter().map(|other| new_failures(&groups[0], other)).collect();
     let axis = summary::axis_title(&groups[0]);
     let comparison = |index: usize| Comparison {
@@ -165,35 +199,41 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
         failures: &new_failures[index],
         axis: &axis,
     };
-    let comparisons: Vec<Comparison<'_>> = (0..others.len()).map(comparison).collect();
-    let standings: Vec<_> = others.iter().map(|other| standings(&limits, &groups[0], other)).collect();
+    let comparisons: Vec<Comparison<'_>> = reported().map(comparison).collect();
+    let standings: Vec<_> = reported().map(|index| standings(&limits, &groups[0], &others[index])).collect();
     let unfinished: Vec<_> =
-        gated.iter().zip(&labels).filter_map(|(sweep, label)| unfinished(sweep, label)).collect();
+        gated.iter().zip(labels).filter_map(|(sweep, label)| unfinished(sweep, label)).collect();
     let overview = Overview { comparisons: &comparisons, standings: &standings, unfinished: &unfinished };
     // An undecided gate has already said which sweep is unfinished.
     let is_undecided = matches!(gates.as_slice(), [Gate::Undecided(_)]);
     let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
     let failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
+    let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
-    let verdicts = if gates.is_empty() { overview.verdicts() } else { Vec::new() };
+    let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };
     let beside_first = |(label, series): &(String, Vec<Series<'_>>)| {
         slopes::section([(&labels[0], &groups[0]), (label, series)])
     };
-    let slopes: Vec<_> = named[1..].iter().filter_map(beside_first).collect();
+    let slopes: Vec<_> = reported().map(|index| &named[index + 1]).filter_map(beside_first).collect();
     let width = output::prose_width();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
+    let mut reminder = None;
     match args.format {
         DifferencesFormat::Text => {
-            let verdicts: String = verdicts.iter().map(|line| wrapped(line, width)).collect();
+            let verdicts =
+                answers(gate::text) + &verdicts.iter().map(|line| wrapped(line, width)).collect::<String>();
+            let best = combined.map(|combined| ranking::text(combined, output::width())).unwrap_or_default();
             let failed: String = failed.iter().map(|line| wrapped(line, width)).collect();
-            out!(
-                "{}{verdicts}\n{}{}{}{failed}",
-                answers(gate::text),
+            let text = format!(
+                "{verdicts}\n{}{}{}{best}{failed}",
                 prose.text(width),
                 sections_text(&slopes, width),
                 comparison::text(&comparisons, shown, width)
             );
+            outln!("{}", text.trim_matches('\n'));
+            let has_scrolled = terminal::columns().is_some() && text.lines().count() > SCREEN_LINES;
+            reminder = Some(verdicts).filter(|verdicts| has_scrolled && !verdicts.is_empty());
         }
         DifferencesFormat::Json => {
             out!("{}", overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>())?)
@@ -205,26 +245,16 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
             let verdicts: String =
                 verdicts.iter().map(|line| format!("**{}**\n\n", markdown::escape(line))).collect();
             let slopes = sections_markdown(&slopes);
-            out!("{}{verdicts}{}{slopes}{tables}{failed}", answers(gate::markdown), prose.markdown());
+            let best =
+                combined.map(|combined| format!("\n{}", ranking::markdown(combined))).unwrap_or_default();
+            out!("{}{verdicts}{}{slopes}{tables}{best}{failed}", answers(gate::markdown), prose.markdown());
         }
     }
     if args.format != DifferencesFormat::Text && !gates.is_empty() {
         // The document usually goes into a file, and the job's log should say why it failed.
         errln!("{}", answers(gate::text).trim_end());
     }
-    for file in figure.files {
-        super::output::files::write_picture(
-            &plot::overlay::draw_on(figure.page, figure.renames, &named)?,
-            file,
-        )?;
-        let drew = format!("drew {}", file.display());
-        match args.format {
-            DifferencesFormat::Text => outln!("{drew}"),
-            // Keep stdout a valid JSON or Markdown document.
-            DifferencesFormat::Json | DifferencesFormat::Markdown => errln!("{drew}"),
-        }
-    }
-    Ok(gate::exit_status(&gates))
+    Ok(Outcome { status: gate::exit_status(&gates), reminder })
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
@@ -257,29 +287,12 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
     text
 }
 
-/// Labels each sweep with its folder's name, or with its full path if those names are not unique.
-fn labels(csvs: &[PathBuf]) -> Vec<String> {
-    let folder = |path: &PathBuf| Some(path.parent()?.file_name()?.to_string_lossy().into_owned());
-    let folders: Option<Vec<String>> = csvs.iter().map(folder).collect();
-    let distinct = |names: &Vec<String>| names.iter().collect::<BTreeSet<_>>().len() == csvs.len();
-    let paths = || csvs.iter().map(|path| path.display().to_string()).collect();
-    folders.filter(distinct).unwrap_or_else(paths)
-}
-
 #[cfg(test)]
 mod tests {
     use bench_sweep::examples::example;
     use bench_sweep::record::Status;
 
     use super::*;
-
-    #[test]
-    fn sweeps_are_called_by_their_folders_where_that_tells_them_apart() {
-        let labels = |paths: &[&str]| labels(&paths.iter().map(PathBuf::from).collect::<Vec<_>>());
-        assert_eq!(labels(&["a/x/sweep.csv", "y/sweep.csv"]), ["x", "y"]);
-        assert_eq!(labels(&["a/x/sweep.csv", "b/x/sweep.csv"]), ["a/x/sweep.csv", "b/x/sweep.csv"]);
-        assert_eq!(labels(&["one.csv", "two.csv"]), ["one.csv", "two.csv"]);
-    }
 
     #[test]
     fn a_threshold_is_a_percentage() {

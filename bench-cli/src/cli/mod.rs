@@ -21,6 +21,7 @@ pub mod doctor;
 mod flags;
 mod gate;
 mod import;
+mod latest;
 #[path = "../compat/limit_args.rs"]
 mod limit_args;
 mod manual;
@@ -33,6 +34,7 @@ mod signals;
 pub mod simulate;
 pub mod soak;
 pub mod sweep;
+mod sweeps;
 pub mod test;
 pub mod tune;
 mod usage;

@@ -1,6 +1,6 @@
-//! `bench-cli plot`: redraws the plots of a sweep.
+//! `bench-cli plot`: redraws the plots of a sweep, or draws several together.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
@@ -9,7 +9,7 @@ use bench_report::plot::page::Page;
 use bench_report::plot::rename::Rename;
 use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, markdown, plot};
-use bench_sweep::analysis::FitRange;
+use bench_sweep::analysis::View;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
@@ -18,15 +18,16 @@ use bench_test::{errln, out, outln};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
-use super::compare::{CompareArgs, Figure};
+use super::compare::{CompareArgs, DifferencesFormat};
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs, SubsetArgs};
-use super::output::artifacts::{COMPARISON, FIGURE_FORMATS};
-use super::output::files::{Outputs, draw_figures, figures_folder, write_all, write_picture};
+use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, PICTURE_FORMATS};
+use super::output::files::{Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture};
+use super::sweeps::Sweeps;
 use super::{compare, output};
 
-/// Redraw the plots and the report of a sweep
+/// Redraw the plots and the report of a sweep, or draw several sweeps together
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
   bench-cli plot results/hub
@@ -38,6 +39,7 @@ use super::{compare, output};
   bench-cli plot results/hub --fail-if 'msgs_per_op>2'
   bench-cli plot results/gossip --x period
   bench-cli plot results/before results/after results/best
+  bench-cli plot results/gossip results/tree --plot frontier -o designs.pdf
   bench-cli plot results/hub --fit-range 300..800
   bench-cli plot results/hub --format markdown
   bench-cli plot results/hub --format json
@@ -46,7 +48,7 @@ use super::{compare, output};
 Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no run that passed; 2 if the flags are wrong. \
 With --fail-if, as for sweep; with --fail-on-regression, as for compare.")]
 pub struct PlotArgs {
-    /// The folder of a sweep, its CSV, or a table that you typed; several are compared with the first one
+    /// The folder of a sweep, its CSV, or a table that you typed; several are drawn together, and compared with the first
     #[arg(value_name = "SWEEP", num_args = 1.., required = true)]
     csvs: Vec<PathBuf>,
     /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
@@ -57,10 +59,10 @@ pub struct PlotArgs {
     #[command(flatten)]
     fail_if: FailIfArgs,
     /// Draw only this file, .svg, .png or .pdf [default: every plot and report.html, next to the CSV;
-    /// comparison.svg next to the last of several]
+    /// comparison.svg and the folder comparison, next to the last of several]
     #[arg(short, long, value_name = "FILE", conflicts_with = "format")]
     output: Option<PathBuf>,
-    /// The plot that -o writes [default: latency-fit]
+    /// The plot that -o writes [default: latency-fit, or the comparison of several sweeps]
     #[arg(long, alias = "picture", value_name = "NAME", requires = "output")]
     #[arg(value_parser = PossibleValuesParser::new(plot::PLOTS.iter().map(|(name, ..)| *name)))]
     plot: Option<String>,
@@ -191,54 +193,63 @@ fn redraw(
     Ok(())
 }
 
-/// Compares sweeps and draws them into one plot.
+/// Draws several sweeps together, names the best configuration of each, and compares those that have pairs.
 fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
-    ensure!(
-        args.limits.given().is_empty(),
-        UsageError::new(
-            "limits apply to one sweep; leave them out to compare sweeps, or plot each one by itself"
-        )
-    );
     ensure!(
         !args.fail_if.given(),
         UsageError::new("--fail-if applies to one sweep; to gate several, use --fail-on-regression")
     );
     ensure!(
-        args.plot.is_none() && !args.formats.given(),
+        !args.formats.given()
+            || args.formats.has_markdown() && !args.formats.has_json() && !args.formats.has_benchmark(),
         UsageError::new(
-            "--plot and --format apply to one sweep; leave them out to compare sweeps, or plot each one by itself"
+            "several sweeps have only --format markdown; for JSON, use bench-cli compare --format json"
         )
     );
-    for (flag, is_given) in [
-        ("--x", args.axis.x.is_some()),
-        ("--verbose", args.verbose),
-        ("--no-others", args.paper.no_others),
-        ("--fit-range", args.formats.fit_range() != FitRange::ALL),
-    ] {
-        if is_given {
-            super::flags::no_effect::warn(flag, "when several sweeps are compared");
-        }
-    }
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let page = args.paper.page()?;
-    let last = csv_of(csvs.last().context("no sweep is given")?);
-    let files = match &args.output {
-        Some(file) => vec![file.clone()],
-        // A missing sweep is reported when it is read, and must not get a folder.
-        None if args.paper.given() && last.exists() => {
-            let folder = figures_folder(&Outputs::next_to(&last))?;
-            FIGURE_FORMATS.map(|format| folder.join(COMPARISON).with_extension(format)).into()
-        }
-        None => vec![last.with_file_name(COMPARISON)],
-    };
+    let sweeps = Sweeps::read(csvs, args.limits.given())?;
+    // A sweep that lacks the parameter keeps its own axis.
+    let axis = args.axis.resolve(sweeps.records().map(|record| &record.run)).or_else(|error| {
+        let own =
+            |sweep: &StoredSweep| args.axis.resolve(sweep.records.iter().map(|record| &record.run)).ok();
+        sweeps.stored.iter().find_map(own).ok_or(error)
+    })?;
+    let view = View { axis: axis.as_ref(), fit_range: args.formats.fit_range(), limits: &sweeps.limits() };
+    let combined = sweeps.combine(view);
+    let figures = Figures::from_combined(&combined, page, &args.paper.rename)?;
+    let format =
+        if args.formats.has_markdown() { DifferencesFormat::Markdown } else { DifferencesFormat::Text };
     let compared = CompareArgs {
         csvs: csvs.to_vec(),
-        format: compare::DifferencesFormat::Text,
+        format,
         output: None,
         fail_on_regression: args.fail_on_regression,
         subset: args.subset,
-        all: false,
+        all: args.verbose,
         threshold: None,
     };
-    compare::run_with(&compared, &Figure { files: &files, page, renames: &args.paper.rename })
+    let outcome = compare::report(&compared, &sweeps, Some(&combined))?;
+    let svg = match &args.plot {
+        Some(name) => figures.draw(name)?,
+        None => figures.draw_comparison(&combined)?,
+    };
+    let write =
+        |file: &Path| write_picture(&svg, file).map(|()| format.note(&format!("drew {}\n", file.display())));
+    let last = csv_of(csvs.last().context("no sweep is given")?);
+    match &args.output {
+        Some(file) => write(file)?,
+        None if args.paper.given() => {
+            let folder = figures_folder(&Outputs::next_to(&last))?;
+            FIGURE_FORMATS
+                .iter()
+                .try_for_each(|format| write(&folder.join(COMPARISON).with_extension(format)))?;
+            format.note(&draw_combined(&figures, &folder, &FIGURE_FORMATS)?);
+        }
+        None => {
+            write(&last.with_file_name(COMPARISON))?;
+            format.note(&draw_combined(&figures, &last.with_file_name(""), &PICTURE_FORMATS)?);
+        }
+    }
+    Ok(outcome.finish())
 }

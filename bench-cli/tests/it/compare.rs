@@ -215,3 +215,45 @@ fn a_sweep_that_its_next_command_extended_is_finished() {
     assert_eq!(records(&place.path("v1")).len(), rows.len());
     assert!(!compare().contains("unfinished"), "{}", compare());
 }
+
+#[test]
+fn without_arguments_the_two_latest_sweeps_are_compared() {
+    let place = Place::new();
+    assert_eq!(bench(place.0.path(), "compare").status.code(), Some(2));
+    assert!(["results/old", "results/new"].iter().all(|out| small_sweep(&place, out, &[]).status.success()));
+    let said = stdout(&bench(place.0.path(), "compare"));
+    assert!(said.starts_with("comparing the two latest sweeps: results/old → results/new\nnew "), "{said}");
+    serde_json::from_slice::<serde_json::Value>(&bench(place.0.path(), "compare --format json").stdout)
+        .unwrap();
+}
+
+#[test]
+fn sweeps_without_pairs_share_every_plot_but_pass_no_gate() {
+    let place = Place::new();
+    let run = |args: &str| bench(place.0.path(), args);
+    for flags in ["hub --batch-timeout 50,100 --out a", "tree --batch-timeout 200,400 --out b"] {
+        let args =
+            "sweep --engine simulated --node-count 5,7 --x node_count --time-limit 2s --runs 2 --no-plots -q";
+        assert!(run(&format!("{args} --strategy {flags}")).status.success());
+    }
+    let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
+    let report = read("b/report.html");
+    let output = run("plot a b --max-latency 9s");
+    let said = stdout(&output);
+    assert!(output.status.success() && !said.contains("too few runs"), "{said}{}", stderr(&output));
+    assert!(said.contains("hub at 100 ms") && said.contains("fewest msgs/op: b (tree at 400 ms)"), "{said}");
+    for name in ["comparison", "comparison/frontier", "comparison/latency-fit", "comparison/msgs-per-op"] {
+        let svg = read(&format!("b/{name}.svg"));
+        assert!(
+            ["hub, 50 ms (a)", "tree, 400 ms (b)", "node count"].iter().all(|word| svg.contains(word)),
+            "{name}"
+        );
+    }
+    assert!(read("b/report.html") == report && !place.path("b/frontier.svg").exists());
+    assert!(run("plot a b --x batch_timeout --plot msgs-per-op --rename b=new -o one.svg").status.success());
+    assert!(read("one.svg").contains("tree, 5 nodes (new)"));
+    assert!(run("compare a b -o two.svg").status.success() && read("two.svg").contains("node count"));
+    for command in ["plot a b -o one.svg", "compare a b"] {
+        assert_eq!(run(&format!("{command} --fail-on-regression")).status.code(), Some(4), "{command}");
+    }
+}

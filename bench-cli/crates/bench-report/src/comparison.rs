@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use anyhow::Context as _;
-use bench_harness::plural::{are, count};
+use bench_harness::plural::count;
 use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::compare::{CompareOptions, Conclusion, Difference, NewFailure, SIGNIFICANCE};
 use bench_test::output::sheet::Sheet;
@@ -35,7 +35,8 @@ pub struct Comparison<'a> {
 /// Which differences the tables show. JSON always has all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shown {
-    /// Primary differences, significant differences, and the default metrics pooled over all x values.
+    /// Primary differences, the default metrics pooled over all x values, and significant differences that a pooled
+    /// one does not already show.
     Relevant,
     /// Every difference.
     All,
@@ -58,9 +59,20 @@ impl Comparison<'_> {
     fn shown(&self, shown: Shown) -> impl Iterator<Item = &Difference> {
         let is_shown = move |one: &&Difference| {
             let is_important = one.x.is_none() && CompareOptions::default().figures.contains(&one.figure);
-            shown == Shown::All || one.is_primary() || one.is_significant() || is_important
+            shown == Shown::All
+                || one.is_primary()
+                || is_important
+                || one.is_significant() && !self.is_implied(one)
         };
         self.differences.iter().filter(is_shown)
+    }
+
+    /// Returns whether `one` is at a single x, and the difference over all x has the same conclusion.
+    fn is_implied(&self, one: &Difference) -> bool {
+        let mut pooled =
+            self.differences.iter().filter(|other| other.x.is_none() && other.series == one.series);
+        one.x.is_some()
+            && pooled.any(|other| other.figure == one.figure && other.conclusion == one.conclusion)
     }
 
     fn title(&self) -> String {
@@ -89,7 +101,7 @@ impl Comparison<'_> {
     }
 
     /// Says in which primary metrics the other sweep is better or worse.
-    pub(crate) fn verdict(&self) -> String {
+    pub(crate) fn verdict(&self, can_repeat: bool) -> String {
         let Comparison { first, other, .. } = self;
         let mut worse = self.metrics(|one| one.conclusion == Conclusion::Worse);
         worse.extend((!self.failures.is_empty()).then(|| "failed runs".to_owned()));
@@ -105,7 +117,8 @@ impl Comparison<'_> {
             (false, true) => format!("{other} is worse than {first} in {worse}"),
             (true, false) => format!("{other} is better than {first} in {better}"),
             (true, true) if tested.is_empty() => {
-                format!("undecided: too few runs to tell whether {other} differs from {first}; add --runs")
+                let advice = if can_repeat { "; add --runs" } else { "" };
+                format!("undecided: too few runs to tell whether {other} differs from {first}{advice}")
             }
             (true, true) => format!("{other} does not differ significantly from {first} in {tested}"),
         };
@@ -134,9 +147,7 @@ impl Comparison<'_> {
         let mut text = "Means; in brackets, the confidence interval of the difference.".to_owned();
         let hidden = self.differences.len() - self.shown(shown).count();
         if hidden > 0 {
-            let (differences, them) =
-                (count(hidden, "further difference"), if hidden == 1 { "it" } else { "them" });
-            let _ = write!(text, " {differences} {} not significant; --all shows {them}.", are(hidden));
+            let _ = write!(text, " --all shows {hidden} more.");
         }
         text
     }
@@ -175,13 +186,19 @@ fn table(comparison: &Comparison<'_>, shown: Shown, width: usize) -> String {
     /// A name of this length takes hardly more room than the values below it.
     const SHORT_NAME: usize = 8;
     let is_short = [comparison.first, comparison.other].iter().all(|name| name.chars().count() <= SHORT_NAME);
-    let fits = |table: &String| table.lines().all(|line| line.chars().count() <= width);
+    let fits = |table: &String| is_whole(table, width);
     let keeps_names = is_short || fits(&rows(comparison, shown, usize::MAX, " ("));
     let unnamed = Comparison { first: "first", other: "other", ..*comparison };
     let comparison = if keeps_names { comparison } else { &unnamed };
     Some(rows(comparison, shown, width, " ("))
         .filter(fits)
         .unwrap_or_else(|| rows(comparison, shown, width, "\n("))
+}
+
+/// Returns whether `table` fits `width` without having been split, which would part the verdicts from their rows.
+fn is_whole(table: &str, width: usize) -> bool {
+    let rules = table.lines().filter(|line| line.starts_with('─')).count();
+    rules == 1 && table.lines().all(|line| line.chars().count() <= width)
 }
 
 /// Formats the table. `bracket` opens the interval after a change.
@@ -200,7 +217,7 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize, bracket: &str) 
         sheet.rows.push(cells[1..].to_vec());
     }
     // The interval tells whether a change is significant, too.
-    if sheet.text(COLUMNS - 2, width).lines().any(|line| line.chars().count() > width) {
+    if !is_whole(&sheet.text(COLUMNS - 2, width), width) {
         sheet.remove("p");
         sheet.numbers.end -= 1;
     }
@@ -403,7 +420,7 @@ mod tests {
         let [worse, single] = differences();
         let with = |figure, conclusion| Difference { figure, conclusion, ..worse.clone() };
         let question = CompareOptions { figures: vec![Metric::Max], ..CompareOptions::default() };
-        let verdict = |differences: &[Difference]| comparison(differences, &question).verdict();
+        let verdict = |differences: &[Difference]| comparison(differences, &question).verdict(true);
         let (better, same) =
             (with(Metric::MsgsPerOp, Conclusion::Better), with(Metric::Max, Conclusion::NotSignificant));
         assert_eq!(
@@ -411,7 +428,7 @@ mod tests {
             "branch is worse than main in max (1 of 2 series), and better in msgs/op"
         );
         assert_eq!(verdict(&[better, same.clone()]), "branch is better than main in msgs/op");
-        let all = comparison(std::slice::from_ref(&same), &CompareOptions::default()).verdict();
+        let all = comparison(std::slice::from_ref(&same), &CompareOptions::default()).verdict(true);
         assert!(all.ends_with(" in max; not measured in both: msgs/op, median"), "{all}");
         assert_eq!(verdict(&[same]), "branch does not differ significantly from main in max");
         assert!(verdict(&[single]).starts_with("undecided: too few runs"));
@@ -443,11 +460,28 @@ mod tests {
         let (differences, question) = ([worse, quiet], CompareOptions::default());
         let text = |shown| text(&[comparison(&differences, &question)], shown, usize::MAX);
         assert!(!text(Shown::Relevant).contains("(not gated)"), "{}", text(Shown::Relevant));
-        assert!(text(Shown::Relevant).contains("1 further difference is not significant; --all shows it."));
+        assert!(text(Shown::Relevant).contains("--all shows 1 more."));
         // The series name gets a line of its own; with the name the row would need 107 columns.
         let all = text(Shown::All);
         assert!(all.contains("\nhub | 25 nodes\n"), "{all}");
         assert!(all.contains("not significant (not gated)"), "{all}");
+    }
+
+    #[test]
+    fn wide_rows_keep_their_verdicts_and_repeat_no_pooled_difference() {
+        let [worse, _] = differences();
+        let wide = Difference { means: Some((12345.0, 123456.0)), relative: 9.0, margin: Some(2.0), ..worse };
+        let at =
+            |x, conclusion| Difference { x: Some(x), role: Role::Exploratory, conclusion, ..wide.clone() };
+        let all = [at(50.0, Conclusion::Worse), at(77.0, Conclusion::Better), Difference { x: None, ..wide }];
+        let question = CompareOptions::default();
+        let comparison = Comparison { axis: "retransmission (ms)", ..comparison(&all, &question) };
+        assert_eq!(
+            comparison.shown(Shown::Relevant).map(|one| one.x).collect::<Vec<_>>(),
+            [Some(77.0), None]
+        );
+        let shown = table(&comparison, Shown::All, 80);
+        assert!(is_whole(&shown, 80), "{shown}");
     }
 
     #[test]

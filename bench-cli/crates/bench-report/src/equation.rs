@@ -84,7 +84,7 @@ fn rounded(value: f64, margin: f64, max_step: f64) -> String {
 
 /// Returns what limits a line: the range that it was fitted on if that leaves out runs, and its [`Caveat`].
 pub(crate) fn caveats(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Vec<String> {
-    let caveat = Caveat::of(series, quantile, fit).map(|caveat| caveat.to_string());
+    let caveat = Caveat::of(series, quantile, fit).map(|caveat| caveat.with_advice(series));
     let range = || format!("fitted on {} {}", range(fit), series.axis_unit()).trim_end().to_owned();
     (fit.left_out() > 0).then(range).into_iter().chain(caveat).collect()
 }

@@ -21,6 +21,7 @@
 //! | [`equation`] | a fitted line in words |
 //! | [`index`] | the index pages of `bench-cli serve` |
 //! | [`comparison`] | the differences between sweeps |
+//! | [`ranking`] | the best configuration of each of several sweeps |
 //! | [`confirm`] | recommended configurations next to fresh runs of them |
 //! | [`parity`] | an engine's metrics next to those of recorded runs |
 
@@ -49,6 +50,8 @@ pub mod overview;
 pub mod page;
 pub mod parity;
 pub mod plot;
+#[doc(hidden)]
+pub mod ranking;
 mod runs;
 #[doc(hidden)]
 pub mod slopes;

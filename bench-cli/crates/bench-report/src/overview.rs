@@ -60,16 +60,21 @@ impl Overview<'_> {
     }
 
     /// Returns one sentence for each comparison, which says whether the other sweep is better or worse.
+    /// `can_repeat` is whether a sweep could add runs, which it cannot to a typed table.
     #[doc(hidden)]
-    pub fn verdicts(&self) -> Vec<String> {
+    pub fn verdicts(&self, can_repeat: bool) -> Vec<String> {
         let verdict = |(comparison, standings): (&Comparison<'_>, &Vec<Standing>)| match standings
             .iter()
             .map(|standing| standing.changes.len())
             .sum()
         {
-            0 => format!("{}.", comparison.verdict()),
+            0 => format!("{}.", comparison.verdict(can_repeat)),
             changes => {
-                format!("{}; {} on the limits changed.", comparison.verdict(), count(changes, "verdict"))
+                format!(
+                    "{}; {} on the limits changed.",
+                    comparison.verdict(can_repeat),
+                    count(changes, "verdict")
+                )
             }
         };
         self.comparisons.iter().zip(self.standings).map(verdict).collect()

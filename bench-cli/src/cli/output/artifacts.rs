@@ -29,6 +29,8 @@ pub(crate) const PARITY_TEXT: &str = "parity.txt";
 pub(crate) const PARITY_CSV: &str = "parity.csv";
 /// The plot that overlays several sweeps. It is written into the last sweep's folder.
 pub(crate) const COMPARISON: &str = "comparison.svg";
+/// The subfolder for the other plots of several sweeps, next to [`COMPARISON`].
+pub(crate) const COMPARISON_FOLDER: &str = "comparison";
 
 /// The file formats in which every plot is written.
 pub(crate) const PICTURE_FORMATS: [&str; 2] = ["svg", "png"];

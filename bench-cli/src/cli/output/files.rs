@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
 use bench_report::advice::Answer;
 use bench_report::plot::Figures;
@@ -176,6 +176,27 @@ pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyh
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
     outln!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
     Ok(())
+}
+
+/// Draws every plot of several sweeps into a subfolder of `parent`, which keeps them apart from a sweep's own.
+pub(crate) fn draw_combined(
+    figures: &Figures<'_, '_>,
+    parent: &Path,
+    formats: &[&str],
+) -> anyhow::Result<String> {
+    let folder = parent.join(artifacts::COMPARISON_FOLDER);
+    ensure!(
+        !folder.join(CSV_FILE).exists(),
+        "{} is a sweep, whose plots would be replaced; name a file with -o",
+        folder.display()
+    );
+    std::fs::create_dir_all(&folder)
+        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
+    // A plot of an earlier comparison may not apply to this one.
+    artifacts::remove_plots(&folder)?;
+    let pictures = figures.draw_all(warn_left_out);
+    write_pictures(&pictures, &folder, formats)?;
+    Ok(wrap::wrapped(&format!("in {}: {}", folder.display(), listed(&pictures, formats)), width()))
 }
 
 /// Creates the subfolder for publication figures, and returns its path.

@@ -141,8 +141,7 @@ fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
         (&["out", "-o", "one.svg", "--format", "json"][..], 2, "cannot be used with"),
         (&["out", "--plot", "frontier"], 2, "--output <FILE>"),
         (&["out", "--plot", "all", "-o", "one.svg"], 2, "latency-fit, msgs-per-op, frontier"),
-        (&["out", "out", "--format", "json"], 2, "--plot and --format apply to one sweep"),
-        (&["out", "out", "--plot", "frontier", "-o", "one.svg"], 2, "--plot and --format apply to one sweep"),
+        (&["out", "out", "--format", "json"], 2, "several sweeps have only --format markdown"),
     ] {
         let refused = place.bench(&["plot"]).args(args).output().unwrap();
         assert_eq!(refused.status.code(), Some(code), "{args:?}");

@@ -1,7 +1,8 @@
-//! The plots of one sweep: which ones apply, and what each shows.
+//! The plots of one sweep or of several: which ones apply, and what each shows.
 
 use anyhow::Context as _;
 use bench_sweep::analysis::breakdown::Breakdown;
+use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
@@ -12,7 +13,7 @@ use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
     BREAKDOWN, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended,
-    heat_map, latency,
+    heat_map, latency, overlay,
 };
 use crate::Picture;
 
@@ -47,6 +48,40 @@ impl<'c, 'a> Figures<'c, 'a> {
         }
         let recommended = Recommended::from_conclusions(conclusions, &series);
         Ok(Figures { conclusions, series, on_words, recommended, page })
+    }
+
+    /// Prepares several sweeps, whose series are named as by [`rename::across_sweeps`].
+    ///
+    /// # Errors
+    /// As [`Figures::new`].
+    pub fn from_combined(
+        combined: &'c Combined<'a>,
+        page: Page,
+        renames: &[Rename],
+    ) -> Result<Figures<'c, 'a>, UsageError> {
+        let named = |sweeps: &[(String, Vec<Series<'a>>)], renames: &[Rename]| {
+            let names = rename::across_sweeps(renames, sweeps)?;
+            let all = sweeps.iter().flat_map(|(_, series)| series).zip(names);
+            Ok::<Vec<_>, UsageError>(all.map(|(one, name)| Series { name, ..one.clone() }).collect())
+        };
+        let series = named(combined.sweeps(), renames)?;
+        let on_words = combined.on_words().map(|sweeps| {
+            // A rename of one of the words has no effect here, and is valid all the same.
+            let applies = |one: &&Rename| named(sweeps, std::slice::from_ref(*one)).is_ok();
+            named(sweeps, &renames.iter().filter(applies).cloned().collect::<Vec<_>>())
+        });
+        let conclusions = combined.conclusions();
+        let recommended = Recommended::from_conclusions(conclusions, &series);
+        Ok(Figures { conclusions, series, on_words: on_words.transpose()?, recommended, page })
+    }
+
+    /// Draws the overview of the sweeps from which these figures were prepared: every metric against their axis. If
+    /// they share none, draws the frontier, which needs none.
+    pub fn draw_comparison(&self, combined: &Combined<'_>) -> anyhow::Result<String> {
+        match Series::share_axis(&self.series) {
+            true => overlay::render(self.content(), combined.sweeps()),
+            false => self.draw(FRONTIER),
+        }
     }
 
     /// Draws the plot with this name as SVG.

@@ -40,7 +40,8 @@ type Cell = (i32, i32);
 
 /// Returns whether the series form a grid of a size that a heat map can show.
 pub fn has_heat_map(series: &[Series<'_>]) -> bool {
-    [series.len(), columns(series).len()].iter().all(|side| (2..=MAX_SIDE).contains(side))
+    Series::share_axis(series)
+        && [series.len(), columns(series).len()].iter().all(|side| (2..=MAX_SIDE).contains(side))
 }
 
 /// Draws the plot as SVG, with the verdicts of `curves`.
@@ -51,6 +52,10 @@ pub(crate) fn render(
     Content { series, limits, page, .. }: Content<'_>,
     curves: &[Curve<'_>],
 ) -> anyhow::Result<String> {
+    ensure!(
+        Series::share_axis(series),
+        "a heat map needs sweeps with the same horizontal axis; choose one with --x"
+    );
     ensure!(
         has_heat_map(series),
         "a heat map needs 2 to {MAX_SIDE} values on the horizontal axis, and as many series; sweep a second \

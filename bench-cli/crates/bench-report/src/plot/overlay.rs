@@ -1,27 +1,29 @@
-//! Two or more sweeps on the same axes: median and maximum stable latency, and messages, against the batch
-//! timeout.
+//! Two or more sweeps on the same axes: median and maximum latency, and each cost, against their horizontal axis.
 
 use anyhow::bail;
 
+use super::Content;
 use super::axes::{self, Axes, Axis};
 use super::canvas::{Note, RADIUS};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::page::Page;
+use super::recommended;
 use super::rename::{self, Rename};
 use super::runs::{self, RunPoint, note};
 use super::style::{self, Look};
 use bench_harness::plural::count;
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::analysis::conclusions::combined::COSTS;
+use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::record::RunRecord;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (420, 420);
-/// The height of each chart in a column of a paper, at which all three fit on a page.
+/// The height of each chart in a column of a paper, at which all fit on a page.
 const STACKED_HEIGHT: i32 = 175;
-/// The metric of each chart.
-const METRICS: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
+/// The metrics of the first charts, which share a y range. Those of [`COSTS`] follow.
+const LATENCIES: &[&MetricDef] = &[MetricDef::MEDIAN, MetricDef::MAX];
 
 /// Draws the named sweeps as SVG.
 ///
@@ -40,37 +42,54 @@ pub fn draw_on(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> anyhow::Result<String> {
-    let all = || sweeps.iter().flat_map(|(_, series)| series);
-    let curves: Vec<SweepCurve<'_>> = rename::across_sweeps(renames, sweeps)?
-        .into_iter()
-        .zip(all())
+    let all = sweeps.iter().flat_map(|(_, series)| series).zip(rename::across_sweeps(renames, sweeps)?);
+    let series: Vec<Series<'_>> = all.map(|(one, name)| Series { name, ..one.clone() }).collect();
+    render(Content { page, ..Content::of(&series) }, sweeps)
+}
+
+/// Draws `content`, whose series are those of `sweeps` under their final names.
+pub(super) fn render(
+    Content { series, recommended, page, .. }: Content<'_>,
+    sweeps: &[(String, Vec<Series<'_>>)],
+) -> anyhow::Result<String> {
+    let is_measured =
+        |metric: &&MetricDef| series.iter().any(|one| one.runs(|run| metric.of(run)).next().is_some());
+    let metrics: Vec<&MetricDef> = LATENCIES.iter().chain(COSTS).copied().filter(is_measured).collect();
+    let curves: Vec<SweepCurve<'_>> = series
+        .iter()
         .zip(looks(sweeps))
-        .map(|((name, series), look)| SweepCurve::new(name, series, look))
+        .map(|(series, look)| SweepCurve::new(series, look, &metrics))
         .collect();
-    if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
+    if metrics.is_empty() {
         bail!("there is nothing to draw: no run of these sweeps passed");
     }
-    let max_points = runs::points_per_group(curves.len() * METRICS.len());
+    let max_points = runs::points_per_group(curves.len() * metrics.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
     let layout = Layout {
         page,
         title: "Sweeps compared",
         subtitle: &["Points are runs; lines join the medians.", runs::thinning_notice(sizes, max_points)],
-        footer: layout::settings(all()),
+        footer: layout::settings(series),
     };
-    let legend = Legend::column(curves.iter().map(SweepCurve::entry));
-    let x_title = all().next().map_or_else(String::new, Series::axis_title);
+    let legend = Legend::column(
+        curves.iter().map(SweepCurve::entry).chain(recommended::Recommended::entry(recommended, series)),
+    );
     // The charts are side by side on a screen, and stacked in a column of a paper.
-    let charts_count = METRICS.len() as i32;
-    let columns = if page.width().is_some() { 1 } else { charts_count };
+    let charts_count = metrics.len() as i32;
+    let columns = match (page.width(), charts_count) {
+        (Some(_), _) => 1,
+        (None, ..=3) => charts_count,
+        (None, _) => 2,
+    };
+    let rows = (charts_count + columns - 1) / columns;
     let total_width = layout::width(page, columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN);
     let width = (total_width + MARGIN) / columns - MARGIN - axes::LEFT;
-    let height = if columns == 1 { STACKED_HEIGHT } else { CHART.1 };
+    let height = if page.width().is_some() { STACKED_HEIGHT } else { CHART.1 };
     let row_height = CHART_TITLE + height + axes::BELOW;
-    Ok(layout.draw((total_width, legend.height() + charts_count / columns * row_height), |canvas, top| {
+    Ok(layout.draw((total_width, legend.height() + rows * row_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
         let top = top + legend.height() + CHART_TITLE;
-        for (index, (title, x, y)) in charts(&curves, &x_title).into_iter().enumerate() {
+        for (index, (title, x, y)) in charts(&curves, &metrics).into_iter().enumerate() {
             let (column, row) = (index as i32 % columns, index as i32 / columns);
             let left = MARGIN + axes::LEFT + column * (MARGIN + axes::LEFT + width);
             let axes = Axes { left, top: top + row * row_height, width, height, x, y };
@@ -79,6 +98,8 @@ pub fn draw_on(
             for curve in &curves {
                 curve.draw(&mut chart, (index, max_points));
             }
+            let runs: Vec<_> = curves.iter().map(|curve| (curve.series, &*curve.charts[index])).collect();
+            recommended::mark(&mut chart, recommended, &runs);
         }
     }))
 }
@@ -103,56 +124,54 @@ fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     all.map(|(index, series)| look(index, series)).collect()
 }
 
-/// Returns the title and axes of each chart. The two latency charts share a y range, so that they can be
-/// compared.
-fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); METRICS.len()] {
-    let values = |metrics: &[Metric]| -> Vec<(f64, f64)> {
-        let indices = (0..METRICS.len()).filter(|&index| metrics.contains(&METRICS[index]));
-        indices
-            .flat_map(|index| curves.iter().flat_map(move |curve| &curve.charts[index]))
-            .map(|run| run.at)
-            .collect()
+/// Returns the title and axes of each chart.
+fn charts(curves: &[SweepCurve<'_>], metrics: &[&MetricDef]) -> Vec<(String, Axis, Axis)> {
+    let points = |index: usize| curves.iter().flat_map(move |curve| &curve.charts[index]).map(|run| run.at);
+    let first = curves[0].series;
+    let x = Axis::of_parameter((0..metrics.len()).flat_map(points).map(|at| at.0)).titled(first.axis_title());
+    let is_latency = |index: &usize| LATENCIES.iter().any(|latency| latency.label == metrics[*index].label);
+    let latencies = Axis::spanning((0..metrics.len()).filter(is_latency).flat_map(points).map(|at| at.1));
+    let name = Series::latency_name(std::slice::from_ref(first));
+    let chart = |(index, metric): (usize, &&MetricDef)| match is_latency(&index) {
+        true => {
+            (format!("{} {name}", metric.label), x.clone(), latencies.clone().titled(format!("{name} (ms)")))
+        }
+        false => {
+            let title =
+                if metric.label == MetricDef::MSGS_PER_OP.label { axes::MESSAGES } else { metric.noun };
+            (metric.label.to_owned(), x.clone(), Axis::spanning(points(index).map(|at| at.1)).titled(title))
+        }
     };
-    let x = Axis::of_parameter(values(&METRICS).into_iter().map(|at| at.0)).titled(x_title);
-    let y = |metrics: &[Metric]| Axis::spanning(values(metrics).into_iter().map(|at| at.1));
-    let name = Series::latency_name(std::slice::from_ref(curves[0].series));
-    std::array::from_fn(|index| {
-        let (title, y) = match METRICS[index] {
-            metric @ Metric::MsgsPerOp => ("msgs/op".to_owned(), y(&[metric]).titled(axes::MESSAGES)),
-            latency @ (Metric::P50 | Metric::P95 | Metric::Max) => (
-                format!("{} {name}", latency.label()),
-                y(&[Metric::P50, Metric::Max]).titled(format!("{name} (ms)")),
-            ),
-        };
-        (title, x.clone(), y)
-    })
+    metrics.iter().enumerate().map(chart).collect()
 }
 
 /// A series of one of the sweeps.
 struct SweepCurve<'a> {
-    name: String,
     series: &'a Series<'a>,
     look: Look,
     /// The points of each chart.
-    charts: [Vec<RunPoint<'a>>; METRICS.len()],
+    charts: Vec<Vec<RunPoint<'a>>>,
 }
 
 impl<'a> SweepCurve<'a> {
-    fn new(name: String, series: &'a Series<'_>, look: Look) -> SweepCurve<'a> {
-        let charts = METRICS.map(|metric| RunPoint::all(series, metric));
-        SweepCurve { name, series, look, charts }
+    fn new(series: &'a Series<'_>, look: Look, metrics: &[&MetricDef]) -> SweepCurve<'a> {
+        let points = |metric: &&MetricDef| {
+            let runs = series.runs(|record| metric.of(record).filter(|&value| value > 0.0));
+            runs.map(|(at, record)| RunPoint { at, record }).collect()
+        };
+        SweepCurve { series, look, charts: metrics.iter().map(points).collect() }
     }
 
     fn entry(&self) -> Entry {
         let remark = count(self.charts[0].len(), "run");
-        Entry { symbol: Symbol::Series(self.look), name: self.name.clone(), remark }
+        Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark }
     }
 
     fn draw(&self, chart: &mut Chart<'_>, (index, max_points): (usize, usize)) {
         let runs = &self.charts[index];
         chart.line(&runs::medians(runs), self.look, 1.6);
         // Runs of different sweeps can have the same settings, so the tooltip names the sweep.
-        let text = |record: &RunRecord| format!("{}\n{}", self.name, note(self.series, record).text);
+        let text = |record: &RunRecord| format!("{}\n{}", self.series.name, note(self.series, record).text);
         let note = |record: &RunRecord| Note { run: None, text: text(record) };
         runs::draw(chart, (self.look, RADIUS - 1.0, max_points), runs, note);
     }

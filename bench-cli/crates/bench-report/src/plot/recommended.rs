@@ -37,7 +37,7 @@ impl Recommended {
             {
                 let run = one.runs[0];
                 let Some(own) =
-                    series.iter().find(|own| own.records.iter().any(|other| other.run == run.run))
+                    series.iter().find(|own| own.records.iter().any(|other| std::ptr::eq(*other, run)))
                 else {
                     continue;
                 };

@@ -39,7 +39,7 @@ pub fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageE
 }
 
 /// Returns the name of each series of `sweeps`, in the form `series (sweep)`. A rename replaces such a name,
-/// or its series, or its sweep.
+/// or its series, or its sweep. A sweep that is named after its node is not repeated.
 ///
 /// # Errors
 /// As [`apply`].
@@ -52,7 +52,9 @@ pub fn across_sweeps(
     let mut renamer = Renamer::new(renames);
     let renamed = |(series, sweep): (&String, &String)| {
         renamer.replace(&join(series, sweep)).unwrap_or_else(|| {
-            join(&renamer.series(series), &renamer.replace(sweep).unwrap_or_else(|| sweep.clone()))
+            let (series, sweep) =
+                (renamer.series(series), renamer.replace(sweep).unwrap_or_else(|| sweep.clone()));
+            if series.split(", ").next() == Some(sweep.as_str()) { series } else { join(&series, &sweep) }
         })
     };
     let names: Vec<String> = all().map(renamed).collect();
@@ -141,6 +143,7 @@ mod tests {
         };
         assert_eq!(renamed(&["hub=star", "v2=new"]).unwrap(), ["star (v1)", "star (new)"]);
         assert_eq!(renamed(&["hub (v1)=Baseline"]).unwrap(), ["Baseline", "hub (v2)"]);
+        assert_eq!(renamed(&["v2=hub"]).unwrap(), ["hub (v1)", "hub"]);
         assert!(renamed(&["v3=x"]).unwrap_err().contains("\"hub (v1)\", \"hub (v2)\""));
         assert!(renamed(&["v1=v2"]).unwrap_err().contains("the same name"));
     }

@@ -12,7 +12,7 @@ use plotters::style::{Color as _, RGBColor, ShapeStyle};
 
 use super::backend::{SvgBackend, to_units};
 use super::canvas::RADIUS;
-use super::style::{Colour, INK, Look, Marker, WHITE};
+use super::style::{Colour, INK, Look, Marker, PALE, WHITE};
 
 /// `(x, y)` in the coordinates of the chart or canvas that draws the element.
 pub(super) type Point = (f64, f64);
@@ -108,7 +108,7 @@ pub(super) fn star_hole(at: Point) -> Element {
 /// Builds the cross that marks a result published by someone else.
 pub(super) fn cross(at: Point) -> Element {
     let cross = |colour, width| Cross::new(CENTRE, to_units(4), stroke(colour, width));
-    (EmptyElement::at(at) + cross(WHITE, 3.4) + cross(INK, 1.6)).into_dyn()
+    (EmptyElement::at(at) + cross(WHITE, 3.4) + cross(PALE, 1.6)).into_dyn()
 }
 
 /// Scales `outline` by `radius`, and puts it over a white copy scaled by `radius + rim`.

@@ -23,10 +23,11 @@ const CHART: (i32, i32) = (736, 320);
 /// The distance between the metrics of one word, where words are 1 apart.
 const SPACING: f64 = 0.16;
 
-/// Returns whether the axis of `series` has words, or only one value.
+/// Returns whether the axis of `series` has words or only one value, or the series have different axes.
 pub(super) fn applies(series: &[Series<'_>]) -> bool {
     let is_word = |one: &Series<'_>| one.records.iter().any(|record| one.x(record).is_none());
     Series::are_alternatives(series)
+        || !Series::share_axis(series)
         || series.iter().any(is_word) && series[0].axis != Parameter::BatchTimeout
 }
 
@@ -60,6 +61,22 @@ impl<'a> Columns<'a> {
         }
     }
 
+    /// Returns the columns of each horizontal axis.
+    fn all(series: &'a [Series<'a>]) -> Vec<Columns<'a>> {
+        let titled = |one: &'a [Series<'a>]| {
+            let mut columns = Columns::of_words(one);
+            columns.charts[0].0 = &one[0].name;
+            columns
+        };
+        if Series::are_alternatives(series) {
+            vec![Columns::of_alternatives(series)]
+        } else if Series::share_axis(series) {
+            vec![Columns::of_words(series)]
+        } else {
+            series.chunks(1).map(titled).collect()
+        }
+    }
+
     /// Gives each series a chart, with a column for each word on its axis.
     fn of_words(series: &'a [Series<'a>]) -> Columns<'a> {
         let axis = &series[0].axis;
@@ -90,11 +107,7 @@ fn look(metric: Metric) -> Look {
 /// If no run is ok.
 pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyhow::Result<String> {
     let Content { series, limits, recommended, page } = content;
-    let columns = if Series::are_alternatives(series) {
-        Columns::of_alternatives(series)
-    } else {
-        Columns::of_words(series)
-    };
+    let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
     let values = records.flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)));
     let highest = values.fold(f64::NAN, f64::max);
@@ -109,8 +122,10 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
         ),
     };
     let y = Axis::linear(limits.iter().map(|line| line.value).fold(highest, f64::max)).titled(y_title);
-    let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
-    let title = format!("{what} against {}", columns.title);
+    let titles = distinct(groups.iter().map(|columns| columns.title.as_str()));
+    let title = format!("{what} against {}", titles.join(" or "));
+    let charts: Vec<_> =
+        groups.iter().flat_map(|columns| columns.charts.iter().map(move |chart| (columns, chart))).collect();
     let layout = Layout {
         page,
         title: &title,
@@ -121,21 +136,23 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
     let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
     let height = layout::height(page, width, CHART.1);
     let legend = Legend::row(entries.into_iter().chain(Recommended::entry(recommended, series)), total_width);
-    let above = if columns.charts.len() > 1 { CHART_TITLE } else { 0 };
+    let above = if charts.len() > 1 { CHART_TITLE } else { 0 };
     let row_height = above + height + axes::BELOW;
-    let total_height = legend.height() + row_height * columns.charts.len() as i32;
+    let total_height = legend.height() + row_height * charts.len() as i32;
     ensure!(total_height < 20_000, "{} series are too many for one plot", series.len());
-    let max_points = runs::points_per_group(columns.charts.len() * columns.words.len() * metrics.len());
+    let max_points =
+        runs::points_per_group(charts.iter().map(|(columns, _)| columns.words.len() * metrics.len()).sum());
     let names: Vec<&str> = series.iter().map(|one| one.name.as_str()).collect();
     Ok(layout.draw((total_width, total_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
-        for (row, (title, runs)) in (0..).zip(&columns.charts) {
+        for (row, (columns, (title, runs))) in (0..).zip(charts) {
+            let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
             let top = top + legend.height() + above + row * row_height;
             layout::chart_title(canvas, (left, top), title);
-            let mut chart = Chart::new(canvas, Axes { left, top, width, height, x: x.clone(), y: y.clone() });
+            let mut chart = Chart::new(canvas, Axes { left, top, width, height, x, y: y.clone() });
             limits.iter().for_each(|limit| limit.draw(&mut chart));
             let mut stars = Vec::new();
-            for (index, one, _) in
+            for (index, one, first) in
                 (0..columns.words.len()).filter_map(|index| runs.iter().find(|run| run.0 == index))
             {
                 let mut last = None;
@@ -150,7 +167,7 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
                     }
                     last = runs::medians(&points).pop();
                 }
-                stars.extend(Recommended::at(recommended, one, one.x(one.records[0])).zip(last));
+                stars.extend(Recommended::at(recommended, one, one.x(first)).zip(last));
             }
             recommended::draw_stars(&mut chart, &stars, &names);
             limits.iter().for_each(|limit| limit.label(&mut chart));

@@ -54,6 +54,16 @@ impl Caveat {
             runs_ms: *runs_ms,
         })
     }
+
+    /// Returns the clause with its remedy. No sweep can add runs to a typed table, so that gets none.
+    pub fn with_advice(&self, series: &Series<'_>) -> String {
+        let can_repeat = series.records.iter().all(|record| record.run.has_settings());
+        if can_repeat && !matches!(self, Caveat::Off { .. }) {
+            format!("{self}; add --runs")
+        } else {
+            self.to_string()
+        }
+    }
 }
 
 impl fmt::Display for Caveat {
@@ -67,11 +77,11 @@ impl fmt::Display for Caveat {
                 // Adding zero turns -0 into 0.
                 write!(f, "; at {at} it gives {} ms, the runs {runs_ms:.0}", line_ms.round() + 0.0)
             }
-            Caveat::Noisy { at } => write!(f, "uncertain, since the runs at {at} differ; add --runs"),
-            Caveat::FewRuns { trend_ms: None } => f.write_str("uncertain with so few runs; add --runs"),
+            Caveat::Noisy { at } => write!(f, "uncertain, since the runs at {at} differ"),
+            Caveat::FewRuns { trend_ms: None } => f.write_str("uncertain with so few runs"),
             Caveat::FewRuns { trend_ms: Some((first, last)) } => {
                 let verb = if first < last { "rises" } else { "falls" };
-                write!(f, "{verb} from {first:.0} to {last:.0} ms, but the slope is uncertain; add --runs")
+                write!(f, "{verb} from {first:.0} to {last:.0} ms, but the slope is uncertain")
             }
         }
     }
@@ -189,16 +199,13 @@ mod tests {
     fn an_uncertain_slope_has_its_cause() {
         assert_eq!(
             said(&[(100, [442, 459]), (200, [614, 606]), (500, [1619, 1098])]).unwrap(),
-            "uncertain, since the runs at 500 ms differ; add --runs"
+            "uncertain, since the runs at 500 ms differ"
         );
         assert_eq!(
             said(&[(1, [1759]), (2, [764]), (4, [485]), (16, [304])]).unwrap(),
-            "falls from 1759 to 304 ms, but the slope is uncertain; add --runs"
+            "falls from 1759 to 304 ms, but the slope is uncertain"
         );
-        assert_eq!(
-            said(&[(100, [400]), (200, [900]), (300, [500])]).unwrap(),
-            "uncertain with so few runs; add --runs"
-        );
+        assert_eq!(said(&[(100, [400]), (200, [900]), (300, [500])]).unwrap(), "uncertain with so few runs");
     }
 
     #[test]

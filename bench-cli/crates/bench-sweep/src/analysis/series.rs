@@ -74,6 +74,12 @@ impl<'a> Series<'a> {
         series.len() > 1 && xs.next().flatten().is_some_and(|first| xs.all(|x| x == Some(first)))
     }
 
+    /// Returns whether all series have the same horizontal axis, which those of several sweeps may not.
+    #[doc(hidden)]
+    pub fn share_axis(series: &[Series<'_>]) -> bool {
+        series.iter().all(|one| one.axis == series[0].axis && one.axis_unit() == series[0].axis_unit())
+    }
+
     /// Like [`Series::group`], but uses the given `names`, so that the series of several sweeps are named
     /// alike.
     pub fn group_named(names: &Names, records: &'a [RunRecord]) -> Vec<Series<'a>> {

@@ -80,7 +80,11 @@ impl Warning {
             let advice = range.map(|range| format!("; try --fit-range {}..{}", range.start(), range.end()));
             (
                 quantile,
-                format!("the line {}{}", Caveat::of(series, quantile, fit)?, advice.unwrap_or_default()),
+                format!(
+                    "the line {}{}",
+                    Caveat::of(series, quantile, fit)?.with_advice(series),
+                    advice.unwrap_or_default()
+                ),
             )
         } else {
             let (quantile, Fit { robust, .. }) = lines().find(|(_, fit)| fit.robust_disagrees())?;

@@ -41,6 +41,27 @@ impl Names {
         Names { axis, engine: false, settings, choices }
     }
 
+    /// Narrows the names of several sweeps to the `runs` of one, leaving out the parameters that it lacks.
+    pub(crate) fn of_part<'a>(&self, runs: impl IntoIterator<Item = &'a RunSpec>) -> Names {
+        let runs: Vec<&RunSpec> = runs.into_iter().collect();
+        let own = Names::among(runs.iter().copied());
+        let has = |parameter: &&Parameter| runs.iter().any(|run| parameter.of(run).is_some());
+        Names {
+            choices: self.choices.iter().filter(has).cloned().collect(),
+            settings: self.settings.clone(),
+            axis: if self.axis.is_numeric(&runs) && !own.has_varying_axis() {
+                self.axis.clone()
+            } else {
+                own.axis
+            },
+            engine: own.engine,
+        }
+    }
+
+    fn has_varying_axis(&self) -> bool {
+        self.choices.contains(&self.axis) || self.settings.contains(&self.axis)
+    }
+
     fn labels(&self, parameters: &[Parameter], run: &RunSpec) -> Vec<String> {
         let mut labels: Vec<String> =
             parameters.iter().filter(|one| **one != self.axis).map(|one| one.label(run)).collect();

@@ -1,10 +1,7 @@
-//! Plots messages per operation against latency. Shows the runs of each strategy, the models' predictions,
-//! the limits and other people's published results.
-//!
-//! [`curves`] draws the measured runs, and [`models`] the models of one hop and of two hops.
+//! Plots messages per operation against latency. The user's series, which [`curves`] draws, are the subject. The
+//! limits and other people's published results are the background.
 
 mod curves;
-mod models;
 
 use std::ops::Range;
 
@@ -21,20 +18,22 @@ use super::multiples::multiples;
 use super::recommended::Recommended;
 use super::runs::{self, nothing_to_draw};
 use super::shapes;
-use super::style::{self, INK, Look, MUTED};
+use super::style::{self, Look, MUTED};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::pareto;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
 use bench_sweep::analysis::published::{Published, best_known};
 use bench_sweep::analysis::{Metric, Series};
-use bench_sweep::model::Cluster;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::limits::Limits;
+use bench_sweep::spec::names::distinct;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (540, 520);
 /// In a chart narrower than this many pixels, published results are not labelled.
 const MIN_WIDTH_FOR_NAMES: i32 = 400;
+/// The maximum number of published results that are labelled in a chart.
+const MAX_NAMES: usize = 3;
 
 /// Draws the plot as SVG, shading the region that meets each set of limits.
 ///
@@ -129,8 +128,6 @@ struct Scene<'a> {
     curves: Vec<FrontierCurve<'a>>,
     /// For each row of panels, its range of indices in `curves`.
     rows: Vec<Range<usize>>,
-    /// The cluster whose models are drawn, if they apply and all runs had the same cluster.
-    cluster: Option<Cluster>,
     limits: &'a [Limits],
     recommended: &'a [Recommended],
     /// The best published result of each node; empty unless the sweep matches a challenge.
@@ -155,23 +152,18 @@ impl<'a> Scene<'a> {
             rows.push(start..curves.len());
         }
         ensure!(curves.iter().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
-        let first = series.first().and_then(Series::cluster);
-        let same = |series: &Series<'_>| series.cluster() == first;
-        // The models describe the bundled node's strategies and do not apply to other nodes.
-        let has_models = series.iter().any(|series| series.strategy().is_some()) && series.iter().all(same);
-        let cluster = first.filter(|_| has_models);
         let has_others = page.has_others && !Series::challenges(series).is_empty();
         let published = if has_others { best_known() } else { Vec::new() };
         let front = match pareto::fronts(series) {
             0 | 1 => "Pareto front of the medians",
             _ => "Pareto front of the medians, for each network, workload and set of faults",
         };
-        Ok(Scene { curves, rows, cluster, limits, recommended, published, front })
+        Ok(Scene { curves, rows, limits, recommended, published, front })
     }
 
     /// Returns the lines that explain how to read the plot.
     fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
-        let words = series.first().map_or_else(String::new, |series| series.axis.words());
+        let words = distinct(series.iter().map(|series| series.axis.words())).join(" or ");
         let mut lines = vec![format!(
             "Lower left is better. Small points are runs; large points are medians, \
              joined in order of {words}."
@@ -194,13 +186,6 @@ impl<'a> Scene<'a> {
         if self.curves.iter().any(FrontierCurve::has_zero) {
             lines.push("Latencies of 0 are at 1 ms, since a logarithmic axis has no 0.".to_owned());
         }
-        if self.cluster.is_some() {
-            lines.push(
-                "Requests queued behind a message in flight save up to one hop (grey bands) and are \
-                 batched for free, so short timeouts beat the models."
-                    .to_owned(),
-            );
-        }
         lines
     }
 
@@ -210,11 +195,10 @@ impl<'a> Scene<'a> {
             self.curves[row].iter().map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
         let front = self.curves.iter().any(|curve| !curve.fronts.is_empty());
         let front = front.then(|| Entry::new(Symbol::Front, self.front));
-        let models = self.cluster.map(|_| Entry::new(models::SYMBOL, "model; band: up to one hop less"));
         let others =
             (!self.published.is_empty()).then(|| Entry::new(Symbol::Others, "other people's solutions"));
         let recommended = Recommended::entry(self.recommended, self.curves.iter().map(|curve| curve.series));
-        curves.chain(recommended).chain(front).chain(models).chain(others).collect()
+        curves.chain(recommended).chain(front).chain(others).collect()
     }
 
     /// Returns axes that cover every run, published result and latency limit.
@@ -242,22 +226,15 @@ impl<'a> Scene<'a> {
     fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
         // Draw all lines and points first, so that the labels can be placed around them.
-        let models = self.cluster.map(|cluster| models::curves(&cluster, panel)).unwrap_or_default();
-        for model in &models {
-            model.draw(panel);
-        }
         self.limits.iter().for_each(|limits| draw_limits(panel, limits));
         curves::draw_pale(panel, &self.curves[..row.start]);
         curves::draw_pale(panel, &self.curves[row.end..]);
-        curves::draw(panel, own, self.recommended);
         draw_published(panel, &self.published);
+        curves::draw(panel, own, self.recommended);
         curves::recommend(panel, own, self.recommended);
+        curves::label(panel, own, self.recommended);
         if panel.chart.axes.width >= MIN_WIDTH_FOR_NAMES {
             label_published(panel, &self.published);
-        }
-        curves::label(panel, own, self.recommended);
-        for model in &models {
-            model.label(panel);
         }
     }
 }
@@ -298,11 +275,16 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     }
 }
 
-/// Labels each published result for which there is free space.
+/// Labels the best published results: those with the fewest messages that no other beats in both respects.
 fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
-    for one in published {
-        let at = (panel.which.published(one), one.msgs_per_op);
-        panel.chart.label(at, f64::INFINITY, &one.name, 11, INK);
+    let which = panel.which;
+    let at = |one: &Published| (which.published(one), one.msgs_per_op);
+    let beats = |one: (f64, f64), other: (f64, f64)| one != other && one.0 <= other.0 && one.1 <= other.1;
+    let mut best: Vec<&Published> =
+        published.iter().filter(|one| !published.iter().any(|other| beats(at(other), at(one)))).collect();
+    best.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
+    for one in best.into_iter().take(MAX_NAMES) {
+        panel.chart.label(at(one), f64::INFINITY, &one.name, 11, MUTED);
     }
 }
 
@@ -332,14 +314,12 @@ mod tests {
     }
 
     #[test]
-    fn the_challenge_has_models_boxes_and_others_results() {
+    fn the_challenge_has_boxes_and_a_few_names_of_others() {
         let records: Vec<RunRecord> = (1..8).map(|step| example(step * 50, 1)).collect();
         let series = Series::group(&records);
         let svg = draw(&series, Page::SCREEN).unwrap();
         assert_eq!(svg, draw(&series, Page::SCREEN).unwrap());
         for word in [
-            "model, one hop",
-            "model, two hops",
             "3d passes",
             "3e passes",
             "shaded area of both charts",
@@ -349,17 +329,20 @@ mod tests {
         ] {
             assert!(svg.contains(word), "{word}");
         }
+        let labels = |one: &Published| svg.matches(&format!(">{}</text>", one.name)).count();
+        assert!((2..=2 * MAX_NAMES).contains(&best_known().iter().map(labels).sum()));
+        assert!(!svg.contains("model"));
     }
 
     #[test]
     fn another_cluster_is_not_compared_with_the_challenge() {
         let records: Vec<RunRecord> = (1..8).map(|step| with_nodes(5, step * 50, 1)).collect();
         let svg = draw(&Series::group(&records), Page::SCREEN).unwrap();
-        assert!(svg.contains("model, two hops") && !svg.contains("3d passes") && !svg.contains("DnMllr"));
+        assert!(!svg.contains("3d passes") && !svg.contains("DnMllr"));
     }
 
     #[test]
-    fn runs_with_faults_are_compared_with_no_model_and_no_challenge() {
+    fn runs_with_faults_are_compared_with_no_challenge() {
         let uniform = |timeout| {
             example(timeout, 1)
                 .with(|record| record.run.settings.latency.distribution = LatencyDistribution::Uniform)
@@ -368,7 +351,7 @@ mod tests {
             let slower =
                 faulty(400).with(|record| record.stable_mut().max = std::time::Duration::from_millis(600));
             let svg = draw(&Series::group(&[faulty(50), slower]), Page::SCREEN).unwrap();
-            for word in ["two hops", "3d passes", "DnMllr", "grey bands"] {
+            for word in ["3d passes", "DnMllr"] {
                 assert!(!svg.contains(word), "{word}");
             }
         }

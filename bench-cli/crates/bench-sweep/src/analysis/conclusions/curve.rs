@@ -6,7 +6,6 @@ use crate::analysis::advice::Verdict;
 use crate::analysis::series::Point;
 use crate::analysis::{Fit, FitError, FitRange, Series, breakdown};
 use crate::record::{Quantile, RunRecord};
-use crate::spec::RunSpec;
 
 /// The line of each quantile of a series, or why it has none.
 pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
@@ -29,8 +28,8 @@ pub struct Row<'a> {
 }
 
 impl Row<'_> {
-    pub(super) fn set_verdicts(&mut self, limits: usize, all: &HashMap<&RunSpec, Vec<Verdict>>) {
-        let own = all.get(&self.runs[0].run);
+    pub(super) fn set_verdicts(&mut self, limits: usize, all: &HashMap<*const RunRecord, Vec<Verdict>>) {
+        let own = all.get(&std::ptr::from_ref(self.runs[0]));
         self.verdicts = own.cloned().unwrap_or_else(|| vec![Verdict::Unclear; limits]);
     }
 }

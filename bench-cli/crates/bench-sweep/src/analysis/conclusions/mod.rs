@@ -8,6 +8,7 @@
 //!
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
+pub mod combined;
 mod curve;
 mod decision;
 mod scenario;
@@ -23,7 +24,7 @@ use super::effects::Effects;
 use super::pareto::{self, Standing};
 use super::{Conditions, FitRange, Series, Warning};
 use crate::record::RunRecord;
-use crate::spec::{Limits, Parameter};
+use crate::spec::{Limits, Names, Parameter};
 
 /// What the user asks of the rows.
 #[derive(Clone, Copy, Debug)]
@@ -77,8 +78,18 @@ pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
 impl<'a> Conclusions<'a> {
     /// Concludes from runs that are already grouped, as released functions get them. [`Conclusions::records`] is empty.
     pub fn from_series(series: Vec<Series<'a>>, range: FitRange, limits: &[Limits]) -> Conclusions<'a> {
+        Conclusions::grouped(series, range, limits, scenario::by_subject)
+    }
+
+    /// Like [`Conclusions::from_series`]. `group` divides the runs of one scenario into series.
+    fn grouped(
+        series: Vec<Series<'a>>,
+        range: FitRange,
+        limits: &[Limits],
+        group: impl Fn(&Names, Vec<&'a RunRecord>) -> Vec<Series<'a>>,
+    ) -> Conclusions<'a> {
         let mut curves: Vec<Curve<'a>> = series.iter().map(|one| Curve::new(one.clone(), range)).collect();
-        let scenarios = Scenario::all(&curves, limits);
+        let scenarios = Scenario::all(&curves, limits, group);
         let verdicts = scenario::verdicts(&scenarios);
         for row in curves.iter_mut().flat_map(Curve::rows_mut) {
             row.set_verdicts(limits.len(), &verdicts);

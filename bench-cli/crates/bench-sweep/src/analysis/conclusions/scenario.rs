@@ -8,7 +8,7 @@ use super::decision::Decision;
 use crate::analysis::Series;
 use crate::analysis::advice::Verdict;
 use crate::record::RunRecord;
-use crate::spec::{Limits, Names, RunSpec};
+use crate::spec::{Limits, Names};
 
 /// The runs that share one combination of settings.
 #[derive(Clone, Debug)]
@@ -20,7 +20,11 @@ pub struct Scenario<'a> {
 
 impl<'a> Scenario<'a> {
     /// Divides the runs of `curves` into scenarios, and decides each on `limits`.
-    pub(super) fn all(curves: &[Curve<'a>], limits: &[Limits]) -> Vec<Scenario<'a>> {
+    pub(super) fn all(
+        curves: &[Curve<'a>],
+        limits: &[Limits],
+        group: impl Fn(&Names, Vec<&'a RunRecord>) -> Vec<Series<'a>>,
+    ) -> Vec<Scenario<'a>> {
         let records = || curves.iter().flat_map(|curve| curve.series().records.iter().copied());
         // Decisions are made along the default axis, so that they do not depend on the view.
         let names = Names::among(records().map(|record| &record.run));
@@ -32,8 +36,7 @@ impl<'a> Scenario<'a> {
         }
         let scenario = |runs: Vec<&'a RunRecord>| {
             let labels = names.setting_labels(&runs[0].run);
-            let mut series = Series::group_runs(&names, runs);
-            series.iter_mut().for_each(|one| one.name.clone_from(&one.subject));
+            let series = group(&names, runs);
             let decisions =
                 limits.iter().map(|limits| Decision::new(*limits, &series, &labels, curves)).collect();
             Scenario { labels, series, decisions }
@@ -57,15 +60,22 @@ impl<'a> Scenario<'a> {
     }
 }
 
-/// Maps each run to the verdicts on its configuration.
-pub(super) fn verdicts<'a>(scenarios: &[Scenario<'a>]) -> HashMap<&'a RunSpec, Vec<Verdict>> {
+/// Groups the runs of one scenario into series whose names leave out the settings.
+pub(super) fn by_subject<'a>(names: &Names, runs: Vec<&'a RunRecord>) -> Vec<Series<'a>> {
+    let mut series = Series::group_runs(names, runs);
+    series.iter_mut().for_each(|one| one.name.clone_from(&one.subject));
+    series
+}
+
+/// Maps each run to the verdicts on its configuration. The key is an address, since two sweeps can have equal runs.
+pub(super) fn verdicts(scenarios: &[Scenario<'_>]) -> HashMap<*const RunRecord, Vec<Verdict>> {
     let mut verdicts = HashMap::new();
     for Scenario { decisions, .. } in scenarios {
         let Some(first) = decisions.first() else { continue };
         for (index, candidate) in first.candidates().iter().enumerate() {
             let own: Vec<Verdict> =
                 decisions.iter().map(|one| one.candidates()[index].assessed.verdict).collect();
-            verdicts.extend(candidate.runs.iter().map(|record| (&record.run, own.clone())));
+            verdicts.extend(candidate.runs.iter().map(|record| (std::ptr::from_ref(*record), own.clone())));
         }
     }
     verdicts

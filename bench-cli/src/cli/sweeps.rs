@@ -1,0 +1,83 @@
+//! Several stored sweeps, as `compare` and `plot` read them.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use bench_sweep::analysis::conclusions::combined::{Combined, Part};
+use bench_sweep::analysis::{Conditions, View};
+use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
+
+pub(super) struct Sweeps {
+    pub stored: Vec<StoredSweep>,
+    /// The name of each of `stored`.
+    pub labels: Vec<String>,
+    /// The limits of the command line, which replace those that are stored.
+    given: Vec<Limits>,
+}
+
+impl Sweeps {
+    pub fn read(paths: &[PathBuf], given: Vec<Limits>) -> anyhow::Result<Sweeps> {
+        let csvs: Vec<PathBuf> = paths.iter().map(|path| csv_of(path)).collect();
+        let stored = csvs.iter().map(|csv| super::sweep::read(csv)).collect::<Result<_, _>>()?;
+        Ok(Sweeps { stored, labels: labels(&csvs), given })
+    }
+
+    pub fn records(&self) -> impl Iterator<Item = &RunRecord> {
+        self.stored.iter().flat_map(|sweep| &sweep.records)
+    }
+
+    /// Returns the limits whose metrics decide a comparison: the given ones, or else those of the first sweep.
+    pub fn deciding_limits(&self) -> &[Limits] {
+        match &self.stored[0].spec {
+            Some(spec) if self.given.is_empty() => &spec.limits,
+            _ => &self.given,
+        }
+    }
+
+    /// Returns the given limits, else the first that are stored, else the challenges' if they apply to the first sweep.
+    pub fn limits(&self) -> Vec<Limits> {
+        let stored = self.stored.iter().filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
+        let is_challenge = |record: &RunRecord| Conditions::of(record.settings()) == Conditions::Challenge;
+        match std::iter::once(&self.given).chain(stored).find(|limits| !limits.is_empty()) {
+            Some(all) => {
+                all.iter().map(|limits| limits.at(self.records().map(RunRecord::settings))).collect()
+            }
+            None if self.stored[0].records.iter().all(is_challenge) => Limits::CHALLENGES.to_vec(),
+            None => Vec::new(),
+        }
+    }
+
+    pub fn combine(&self, view: View<'_>) -> Combined<'_> {
+        let parts = self.stored.iter().zip(&self.labels).map(|(sweep, label)| Part {
+            label,
+            records: &sweep.records,
+            axis: sweep.spec.as_ref().and_then(|spec| spec.axis.as_ref()),
+        });
+        Combined::new(&parts.collect::<Vec<_>>(), view)
+    }
+}
+
+/// Labels each sweep with its folder's name, or with its full path if those names are not unique.
+fn labels(csvs: &[PathBuf]) -> Vec<String> {
+    let folder = |path: &PathBuf| Some(path.parent()?.file_name()?.to_string_lossy().into_owned());
+    let folders: Option<Vec<String>> = csvs.iter().map(folder).collect();
+    let distinct = |names: &Vec<String>| names.iter().collect::<BTreeSet<_>>().len() == csvs.len();
+    let paths = || csvs.iter().map(|path| path.display().to_string()).collect();
+    folders.filter(distinct).unwrap_or_else(paths)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sweeps_are_called_by_their_folders_where_that_tells_them_apart() {
+        let labels = |paths: &[&str]| labels(&paths.iter().map(PathBuf::from).collect::<Vec<_>>());
+        assert_eq!(labels(&["a/x/sweep.csv", "y/sweep.csv"]), ["x", "y"]);
+        assert_eq!(labels(&["a/x/sweep.csv", "b/x/sweep.csv"]), ["a/x/sweep.csv", "b/x/sweep.csv"]);
+        assert_eq!(labels(&["one.csv", "two.csv"]), ["one.csv", "two.csv"]);
+    }
+}
