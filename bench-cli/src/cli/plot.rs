@@ -27,7 +27,7 @@ use super::output::files::{Outputs, draw_combined, draw_figures, figures_folder,
 use super::sweeps::Sweeps;
 use super::{compare, output};
 
-/// Redraw the plots and the report of a sweep, or draw several sweeps together
+/// Redraw the plots and the report of a sweep, or plot several
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
   bench-cli plot results/hub

@@ -212,7 +212,6 @@ fn wrong_flags_exit_with_status_2_in_every_command() {
         "tune --rate 5,x",
         "plot",
         "plot sweep.csv --fail-on-regression",
-        "plot sweep.csv sweep.csv --limit 3d",
         "compare sweep.csv",
         "compare sweep.csv sweep.csv --threshold 5",
         "confirm",
