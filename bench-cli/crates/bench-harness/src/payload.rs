@@ -39,6 +39,13 @@ pub trait Payload: Clone {
         Some(self.body().get("type")?.as_str()?.to_owned().into())
     }
 
+    /// Returns the size of the body as compact JSON. Runs call this for every message between nodes. A driver that
+    /// does not measure traffic can keep the default.
+    #[doc(hidden)]
+    fn compact_len(&self) -> usize {
+        0
+    }
+
     /// Returns the body as a JSON object, for a service to handle.
     fn body(&self) -> Object;
 

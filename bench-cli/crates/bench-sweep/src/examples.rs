@@ -58,6 +58,15 @@ pub fn with_loss(batch_timeout_ms: u64) -> RunRecord {
     example(batch_timeout_ms, 1).with(|record| record.run.settings.message_faults.loss = 0.1)
 }
 
+/// Returns a run whose messages have this size, and all pass one node.
+#[doc(hidden)]
+pub fn with_bytes(batch_timeout_ms: u64, repetition: u32, bytes_per_op: f64) -> RunRecord {
+    example(batch_timeout_ms, repetition).with(|record| {
+        let load = crate::record::Distribution::load_mut(&mut record.measured.distribution);
+        (load.bytes_per_op, load.busiest_share) = (Some(bytes_per_op), Some(1.0));
+    })
+}
+
 /// Returns a plausible record of a successful run of the bundled node's hub strategy.
 pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
     let ms = Duration::from_millis;

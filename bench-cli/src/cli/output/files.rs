@@ -98,7 +98,7 @@ pub fn write_all(
     let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
     let written = write_texts(&report, conclusions, outputs, formats)?;
-    let has_latencies = records.iter().any(|record| record.measured.distribution.is_some());
+    let has_latencies = records.iter().any(|record| record.stable_distribution().is_some());
     let of_runs = [LATENCIES_FILE, ROUTES_FILE]
         .into_iter()
         .filter(|name| has_latencies && outputs.folder.join(name).exists());

@@ -12,6 +12,8 @@ pub mod latency;
 mod lookahead;
 pub(crate) mod planned;
 pub(crate) mod stable_streams;
+#[doc(hidden)]
+pub mod traffic;
 
 #[cfg(test)]
 mod tests;

@@ -31,6 +31,7 @@ use crate::generator::Generator;
 use crate::history::History;
 use crate::network::counts::MessageCounts;
 use crate::network::delays::DeliveryTiming;
+use crate::network::traffic::{Traffic, TrafficMeter};
 use crate::network::{Delivery, Lost, Network};
 use crate::payload::Payload;
 use crate::services::{Served, Services};
@@ -127,6 +128,7 @@ pub struct Run<P> {
     names: Vec<String>,
     network: Network<P>,
     services: Services<P>,
+    traffic: TrafficMeter,
     clients: Vec<Client>,
     threads: Vec<Thread>,
     free_threads: usize,
@@ -168,6 +170,7 @@ impl<P: Payload> Run<P> {
         Run {
             network,
             services: Services::new(settings.latency, timing, seed),
+            traffic: TrafficMeter::new(&names),
             clients: Vec::new(),
             threads: (0..clients).map(|client| Thread::new(client, nodes)).collect(),
             free_threads: clients,
@@ -220,6 +223,11 @@ impl<P: Payload> Run<P> {
 
     pub fn message_counts(&self) -> MessageCounts {
         self.network.counts().with_services(self.services.counts())
+    }
+
+    #[doc(hidden)]
+    pub fn traffic(&self) -> Traffic {
+        self.traffic.total()
     }
 
     /// Returns the messages that were dropped or are still in flight. Call this when the run is over.
@@ -284,6 +292,7 @@ impl<P: Payload> Run<P> {
         dest: Address,
         payload: P,
     ) -> Result<(), Undeliverable> {
+        self.traffic.add(src, dest, || payload.compact_len());
         match dest {
             Address::Node(node) => {
                 let fate = self.fire_at_send(now, src, dest, &payload);

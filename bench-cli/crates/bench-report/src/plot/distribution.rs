@@ -103,7 +103,7 @@ impl<'a> DistributionPanel<'a> {
             .iter()
             .filter_map(|point| {
                 let runs: Vec<&Distribution> =
-                    series.at(point.x).filter_map(|record| record.measured.distribution.as_ref()).collect();
+                    series.at(point.x).filter_map(bench_sweep::record::RunRecord::stable_distribution).collect();
                 Some(CumulativeCurve {
                     label: point.label.clone(),
                     look: look(0, 1),

@@ -163,7 +163,7 @@ impl<'c, 'a> Figures<'c, 'a> {
             LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
             MESSAGES => !lacks_messages,
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
-            DISTRIBUTION if is_imported => records().any(|record| record.measured.distribution.is_some()),
+            DISTRIBUTION if is_imported => records().any(|record| record.stable_distribution().is_some()),
             EFFECTS => Parameter::varying(runs()).len() > 1,
             DISTRIBUTION => runs().any(|run| run.settings.workload.has_stable_latencies()),
             BREAKDOWN => self.series.iter().any(|one| !Breakdown::all(one).is_empty()),

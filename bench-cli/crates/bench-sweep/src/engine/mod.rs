@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bench_harness::named;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::NodeCommand;
 use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::parallel::cores;
@@ -26,7 +27,7 @@ use tokio::sync::mpsc;
 pub use self::backend::Backend;
 use self::locate::Launcher;
 use self::programs::Programs;
-use crate::record::{Distribution, Outcome};
+use crate::record::{Distribution, Load, Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::stop::StopSignal;
 
@@ -59,6 +60,17 @@ pub struct EngineResult {
     pub distribution: Option<Distribution>,
     /// Why the run fell back from simulated to real time, if it did.
     pub fallback: Option<String>,
+}
+
+impl EngineResult {
+    /// Adds the load on the network, if the run is ok.
+    fn with_traffic(mut self, traffic: Option<Traffic>) -> EngineResult {
+        let metrics = self.outcome.metrics().filter(|_| self.outcome.status() == Status::Ok);
+        if let Some((traffic, metrics)) = traffic.zip(metrics) {
+            *Distribution::load_mut(&mut self.distribution) = Load::new(traffic, metrics.operations);
+        }
+        self
+    }
 }
 
 impl From<Outcome> for EngineResult {

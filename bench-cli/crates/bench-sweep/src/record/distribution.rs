@@ -10,7 +10,7 @@ use bench_test::routes::Followed;
 
 use super::parameter_columns::ParameterColumns;
 use super::side_table::{self, SideRow, SideTable};
-use super::{ROUTES_FILE, RunRecord, cell};
+use super::{Load, ROUTES_FILE, RunRecord, cell};
 use crate::spec::RunSpec;
 
 /// The name of the file in the folder of a sweep.
@@ -19,10 +19,13 @@ pub const LATENCIES_FILE: &str = "latencies.csv";
 const PERCENTILES: usize = 101;
 
 /// The percentiles `p0` (minimum) to `p100` (maximum) of a run's stable latencies, in milliseconds.
+// No other part of a `RunRecord` can get a field without breaking the programs that build one. So the figures that
+// were added since are here too.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Distribution {
     percentiles: Vec<u64>,
     routes: Option<Box<Followed>>,
+    load: Load,
 }
 
 impl Distribution {
@@ -30,10 +33,14 @@ impl Distribution {
     pub fn of(sorted: &[u64]) -> Option<Distribution> {
         let last = sorted.len().checked_sub(1)?;
         let at = |percent: usize| sorted[last.min(sorted.len() * percent / (PERCENTILES - 1))];
-        Some(Distribution { percentiles: (0..PERCENTILES).map(at).collect(), routes: None })
+        Some(Distribution::new((0..PERCENTILES).map(at).collect()))
     }
 
-    /// Returns the percentiles in milliseconds, indexed by percent.
+    fn new(percentiles: Vec<u64>) -> Distribution {
+        Distribution { percentiles, routes: None, load: Load::default() }
+    }
+
+    /// Returns the percentiles in milliseconds, indexed by percent. Empty if they are unknown.
     pub fn percentiles(&self) -> &[u64] {
         &self.percentiles
     }
@@ -47,6 +54,23 @@ impl Distribution {
     pub(crate) fn routes(&self) -> Option<&Followed> {
         self.routes.as_deref()
     }
+
+    pub(super) fn load(&self) -> Load {
+        self.load
+    }
+
+    /// Returns the load in `slot`, which gets a distribution without percentiles if it has none.
+    pub(crate) fn load_mut(slot: &mut Option<Distribution>) -> &mut Load {
+        &mut slot.get_or_insert_with(|| Distribution::new(Vec::new())).load
+    }
+
+    /// Replaces what `slot` has from the side tables, and keeps what it has from `sweep.csv`.
+    pub(crate) fn attach(slot: &mut Option<Distribution>, found: Option<Distribution>) {
+        let load = std::mem::replace(slot, found).map(|old| old.load);
+        if let Some(load) = load.filter(|load| *load != Load::default()) {
+            *Distribution::load_mut(slot) = load;
+        }
+    }
 }
 
 impl SideRow for Distribution {
@@ -54,7 +78,7 @@ impl SideRow for Distribution {
     const MARK: &'static str = "p0";
 
     fn of(record: &RunRecord) -> Option<&Distribution> {
-        record.measured.distribution.as_ref()
+        record.stable_distribution()
     }
 
     fn columns() -> Vec<String> {
@@ -76,7 +100,7 @@ impl SideRow for Distribution {
             }
             percentiles.push(ms);
         }
-        Ok(Distribution { percentiles, routes: None })
+        Ok(Distribution::new(percentiles))
     }
 }
 

@@ -11,6 +11,7 @@ pub mod csv_file;
 pub mod distribution;
 mod layout;
 mod lines;
+mod load;
 mod localized;
 mod missing;
 pub mod parameter_columns;
@@ -38,6 +39,7 @@ use bench_test::store::abort::on_one_line;
 use jiff::Timestamp;
 use node::StrategyKind;
 
+pub(crate) use self::load::Load;
 pub(crate) use self::missing::{MaybeMissing, UNKNOWN_NODE_COUNT, are_known};
 use crate::engine::Backend;
 use crate::spec::RunSpec;
@@ -65,7 +67,8 @@ pub struct Measured {
     pub reason: String,
     /// The metrics, if the run produced results.
     pub figures: Option<Metrics>,
-    /// The distribution of stable latencies, if known. Stored in `latencies.csv`, not in `sweep.csv`.
+    /// The distribution of stable latencies, if known. Stored in `latencies.csv`, not in `sweep.csv`. It has no
+    /// percentiles if only the size of the run's messages is known.
     pub distribution: Option<Distribution>,
     /// The 99th percentile of how late timers fired, if the engine reports it.
     pub timer_p99: Option<Duration>,
@@ -182,6 +185,12 @@ impl RunRecord {
     /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or lacks it.
     pub fn latency(&self, quantile: Quantile) -> Option<Duration> {
         quantile.of(self.latencies()?).known().filter(|_| self.is_ok())
+    }
+
+    /// Returns the distribution of stable latencies, if its percentiles are known.
+    #[doc(hidden)]
+    pub fn stable_distribution(&self) -> Option<&Distribution> {
+        self.measured.distribution.as_ref().filter(|distribution| !distribution.percentiles().is_empty())
     }
 
     /// Returns the wall-clock duration, if it is known.

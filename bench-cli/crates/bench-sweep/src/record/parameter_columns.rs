@@ -118,7 +118,7 @@ mod tests {
     use crate::record::columns;
 
     #[test]
-    fn parameters_come_after_all_other_columns_and_read_back() {
+    fn parameters_come_after_the_warning_and_read_back() {
         let parameters = vec![
             ("fanout".to_owned(), Value::count(3)),
             ("mode".to_owned(), Value::word("push, \"pull\"")),
@@ -128,9 +128,9 @@ mod tests {
         let record = example(50, 1).with(|record| record.run.parameters = parameters);
         let own = ParameterColumns::of([&record.run]);
         let header = columns::header(&own);
-        assert!(header.ends_with(",param_fanout,param_mode,param_period_ms,param_share"), "{header}");
+        assert!(header.contains(",warning,param_fanout,param_mode,param_period_ms,param_share,"), "{header}");
         let line = String::from_utf8(columns::line(&record, &own)).unwrap();
-        assert!(line.ends_with(",3,\"push, \"\"pull\"\"\",1500,0.25\n"), "{line}");
+        assert!(line.ends_with(",3,\"push, \"\"pull\"\"\",1500,0.25,,\n"), "{line}");
         let rows = crate::record::csv_file::parse(&format!("{header}\n{line}")).unwrap();
         assert_eq!(rows.records[0].run, record.run);
         assert_eq!(ParameterColumns::among(header.split(',')), own);

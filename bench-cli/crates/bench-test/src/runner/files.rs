@@ -88,6 +88,14 @@ pub(super) fn runner_metrics(spec: &TestConfig, stats: &DriverStats) -> Value {
         ("cpu-us", micros(stats.cpu)),
         ("cpu-us-per-message", Value::Float(cpu_per_message.as_secs_f64() * 1e6)),
         (
+            "traffic",
+            Value::record([
+                ("messages", Value::Int(stats.traffic.messages as i64)),
+                ("bytes", Value::Int(stats.traffic.bytes as i64)),
+                ("busiest", Value::Int(stats.traffic.busiest as i64)),
+            ]),
+        ),
+        (
             "request-delay-us",
             Value::record([
                 ("count", Value::Int(delays.count as i64)),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
+use bench_harness::network::traffic::{Traffic, TrafficMeter, compact_len};
 use bench_harness::network::{Loss, Lost};
 use bench_harness::payload::Payload;
 use bench_harness::run::Run;
@@ -169,6 +170,19 @@ impl Journal {
     /// Returns the messages between clients and nodes, and the lost replies of services, in the order sent.
     pub fn others(&self) -> &[Message<Address>] {
         &self.others
+    }
+
+    /// Adds up the recorded messages between `nodes`, and between them and services.
+    #[doc(hidden)]
+    pub fn traffic(&self, nodes: &[String]) -> Traffic {
+        let mut meter = TrafficMeter::new(nodes);
+        for Message { src, dest, body, .. } in &self.messages {
+            meter.add(Address::Node(*src), *dest, || compact_len(body));
+        }
+        for Message { src, dest, body, .. } in &self.others {
+            meter.add(*src, *dest, || compact_len(body));
+        }
+        meter.total()
     }
 
     /// Marks the journal as incomplete, because a node's stdout is no longer read.

@@ -12,6 +12,7 @@ use bench_harness::address::NodeId;
 use bench_harness::edn::Value;
 use bench_harness::history::Element;
 use bench_harness::json::{NotJson, Object, first_value, may_be_too_deep, quoted, to_edn};
+use bench_harness::network::traffic::compact_len;
 use bench_harness::payload::{Call, Payload, Reply, short};
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -197,6 +198,10 @@ impl Payload for Body {
             // Fall back to the lenient parser: serde rejects duplicate keys, but Maelstrom accepts them.
             Err(_) => Some(self.body().get("type")?.as_str()?.to_owned().into()),
         }
+    }
+
+    fn compact_len(&self) -> usize {
+        compact_len(&self.0)
     }
 
     /// Parses the body. Returns an empty object if the text is not a JSON object.

@@ -195,7 +195,7 @@ pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Duration]) {
 pub fn write(folder: &Path, records: &[RunRecord]) -> anyhow::Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     let (mut csv, _) = CsvFile::open(&folder.join(CSV_FILE), ParameterColumns::default(), false, false)?;
-    if records.iter().any(|record| record.measured.distribution.is_some()) {
+    if records.iter().any(|record| record.stable_distribution().is_some()) {
         LatencyFile::open(folder, ParameterColumns::default(), false)?.append(records)?;
     }
     csv.rewrite(records)

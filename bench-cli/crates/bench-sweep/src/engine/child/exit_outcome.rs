@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, edn, history, verdict};
 use bench_test::explain::failures::unanswered;
@@ -91,12 +92,12 @@ impl RunFiles {
         Findings::read(&self.store).or_else(from_files).unwrap_or_default()
     }
 
-    /// Returns the routes and the lateness that the runner stored.
+    /// Returns the routes, the lateness and the traffic that the runner stored.
     pub(super) fn stored_figures(&self) -> MessageFigures {
-        MessageFigures { routes: routes::read(&self.store), timer_p99: self.timer_p99() }
+        MessageFigures { routes: routes::read(&self.store), timer_p99: self.timer_p99(), traffic: self.traffic() }
     }
 
-    /// Computes the routes and the lateness from Maelstrom's journal.
+    /// Computes the routes, the lateness and the traffic from Maelstrom's journal.
     pub(super) fn journal_figures(&self, settings: &Settings, is_ok: bool) -> MessageFigures {
         self.recording(settings).map(|it| it.figures(settings, is_ok)).unwrap_or_default()
     }
@@ -104,6 +105,12 @@ impl RunFiles {
     fn recording(&self, settings: &Settings) -> Option<&Recording> {
         let read = || Some(Recording::read(&self.store, self.history()?.clone(), settings));
         self.recording.get_or_init(read).as_ref()
+    }
+
+    fn traffic(&self) -> Option<Traffic> {
+        let metrics = self.metrics()?;
+        let count = |key| u64::try_from(metrics.at(&[":traffic", key])?.as_int()?).ok();
+        Some(Traffic { messages: count(":messages")?, bytes: count(":bytes")?, busiest: count(":busiest")? })
     }
 
     /// Returns the 99th percentile of how late the runner's timers fired.

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::history::History;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::verdict;
 use bench_test::judge::Findings;
@@ -16,6 +17,7 @@ use bench_test::store::net_journal;
 pub(super) struct MessageFigures {
     pub(super) routes: Option<Followed>,
     pub(super) timer_p99: Option<Duration>,
+    pub(super) traffic: Option<Traffic>,
 }
 
 /// The history and the messages of a run of Maelstrom.
@@ -49,6 +51,12 @@ impl Recording {
         let halts = [Fault::Kill, Fault::Pause].into_iter().any(|it| settings.nemesis.faults.contains(it));
         let lateness =
             journal.ok().filter(|_| !halts).and_then(|it| Lateness::from_journal(it, settings.latency));
-        MessageFigures { routes, timer_p99: lateness.map(|lateness| lateness.p99) }
+        let traffic = journal.ok().map(|journal| journal.traffic(self.history.nodes()));
+        MessageFigures { routes, timer_p99: lateness.map(|lateness| lateness.p99), traffic }
     }
+}
+
+/// Reads the traffic of a run whose settings are unknown. The journal in `store` names the nodes.
+pub(super) fn traffic(store: &Path, mut history: History) -> Option<Traffic> {
+    Some(net_journal::read(store, &mut history).ok()?.traffic(history.nodes()))
 }

@@ -140,19 +140,20 @@ impl Engine {
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
         }
-        let MessageFigures { routes, timer_p99 } = match self.backend(&request.run) {
+        let MessageFigures { routes, timer_p99, traffic } = match self.backend(&request.run) {
             Backend::Maelstrom => {
                 files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
             }
             _ => files.stored_figures(),
         };
-        Ok(Ok(EngineResult {
+        let result = EngineResult {
             distribution: exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes)),
             timer_p99,
             is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
             outcome,
             fallback,
-        }))
+        };
+        Ok(Ok(result.with_traffic(traffic)))
     }
 
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.

@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_test::store::recorded;
 
 use super::exit_outcome::{self, RunFiles};
-use super::messages::MessageFigures;
+use super::messages::{self, MessageFigures};
 use crate::engine::{Backend, EngineResult};
 use crate::record::{Outcome, StableLatencies, Status, results};
 use crate::spec::RunSpec;
@@ -32,16 +32,15 @@ pub(crate) fn measure(run: &RunSpec, folder: Option<&Path>, results: &Path) -> a
         // Findings and routes depend on the numbers of nodes and clients.
         metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
         let outcome = Outcome::of(metrics, settings.recovery, || None);
-        return Ok(EngineResult {
-            distribution: exit_outcome::distribution(&outcome, &files),
-            ..outcome.into()
-        });
+        let distribution = exit_outcome::distribution(&outcome, &files);
+        let traffic = files.history().and_then(|history| messages::traffic(folder, history.clone()));
+        return Ok(EngineResult { distribution, ..outcome.into() }.with_traffic(traffic));
     }
     let outcome = exit_outcome::from_metrics(metrics, &files, settings).judged(files.findings(settings));
-    let MessageFigures { routes, timer_p99 } = match run.backend() {
+    let MessageFigures { routes, timer_p99, traffic } = match run.backend() {
         Backend::Maelstrom => files.journal_figures(settings, outcome.status() == Status::Ok),
         _ => files.stored_figures(),
     };
     let distribution = exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes));
-    Ok(EngineResult { distribution, timer_p99, ..outcome.into() })
+    Ok(EngineResult { distribution, timer_p99, ..outcome.into() }.with_traffic(traffic))
 }

@@ -14,6 +14,7 @@
 //! [timer queues](node::TimerQueue), random delays and the checker. A message passes through up to four
 //! queues, and changing the order in which they are served changes the history.
 
+mod json_len;
 mod payload;
 mod pipes;
 mod processes;
@@ -59,7 +60,7 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     if let Err(error) = simulation.run_to_end() {
         return Outcome::failed(Status::Crashed, error.to_string()).into();
     }
-    let routes = simulation.take_routes();
+    let (routes, traffic) = (simulation.take_routes(), simulation.traffic());
     let finished = simulation.finish(settings);
     let SimulatedRun { history, report, .. } = &finished;
     let findings = Findings::from_history(history, settings, report, &report.workload.stories, None);
@@ -68,7 +69,7 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
         let distribution = distribution.map(|distribution| distribution.with_routes(routes.map(Ok)));
-        return EngineResult { distribution, ..outcome.into() };
+        return EngineResult { distribution, ..outcome.into() }.with_traffic(Some(traffic));
     }
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
     match missing.filter(|_| outcome.status() != Status::LostValues) {

@@ -10,6 +10,8 @@ use bench_test::routes::Tracer;
 use node::{PeerMessage, Reply, Time, Value};
 use serde_json::{Value as Json, json};
 
+use super::json_len::json_len;
+
 /// The body of a message. Kept small because every message is moved through several queues.
 #[derive(Clone, Debug)]
 pub(super) enum TypedBody {
@@ -119,6 +121,15 @@ impl Payload for TypedBody {
             TypedBody::Reply { reply: Ok(read), .. } => Answer::Done(read.map(OpValue::Read)),
             TypedBody::Reply { reply: Err(error), .. } => *error,
             TypedBody::Request { .. } | TypedBody::Peer(_) => unreachable!("only replies are asked for"),
+        }
+    }
+
+    fn compact_len(&self) -> usize {
+        match self {
+            TypedBody::Peer(message) => json_len(message),
+            TypedBody::Request { .. } | TypedBody::Reply { .. } => {
+                unreachable!("only messages between nodes are measured")
+            }
         }
     }
 

@@ -10,6 +10,7 @@ use bench_harness::history::{History, LogId};
 use bench_harness::network::Delivery;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::network::delays::HostDelays;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::results::Plots;
 use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use bench_harness::settings::{Fault, Settings, node_names};
@@ -192,6 +193,10 @@ impl Simulation {
     /// Returns the number of messages sent so far.
     pub fn message_counts(&self) -> MessageCounts {
         self.run.message_counts()
+    }
+
+    pub(super) fn traffic(&self) -> Traffic {
+        self.run.traffic()
     }
 
     /// Advances to the next deadline and handles all events that are due. Returns `false` if there is no

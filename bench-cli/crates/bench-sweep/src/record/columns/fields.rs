@@ -9,7 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity};
+use crate::record::{Distribution, MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -43,6 +43,20 @@ macro_rules! ratio {
             "ratio",
             |record| record.metrics().and_then(|metrics| metrics.$field).cell(),
             |record, text| optional(text, |value| metrics_mut(record).$field = value),
+        )
+    };
+}
+
+/// Defines a column for a figure of the load on the network.
+macro_rules! load {
+    ($field:ident, $unit:literal) => {
+        column(
+            stringify!($field),
+            $unit,
+            |record| record.$field().cell(),
+            |record, text| {
+                optional(text, |value| Distribution::load_mut(&mut record.measured.distribution).$field = value)
+            },
         )
     };
 }
@@ -260,6 +274,11 @@ pub(super) fn warning() -> Column {
         |record| record.warning().unwrap_or_default().into(),
         |record, text| optional(text, |text| metrics_mut(record).complaints = vec![text]),
     )
+}
+
+/// Returns the columns for the size of the messages between nodes, and their spread over the nodes.
+pub(super) fn load() -> [Column; 2] {
+    [load!(bytes_per_op, "bytes"), load!(busiest_share, "ratio")]
 }
 
 /// Returns whether a run's workload counts values.

@@ -139,6 +139,7 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     columns.extend(settings.by_ref().take(6));
     columns.extend(fields::operation_latencies());
     columns.extend([fields::clock(), fields::warning()]);
+    columns.extend(fields::load());
     columns.extend(settings);
     columns.iter_mut().skip(BEFORE_PARAMETERS).for_each(|column| column.follows_parameters = true);
     columns

@@ -23,6 +23,7 @@ use bench_harness::address::NodeId;
 use bench_harness::history::History;
 use bench_harness::launch;
 use bench_harness::network::counts::MessageCounts;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::run::{Run, RunPhase};
 use bench_harness::schedule::{Plan, PlanOption};
 use node::Time;
@@ -56,6 +57,7 @@ use crate::wire::names::AddressBook;
 #[derive(Debug)]
 pub(super) struct DriverStats {
     pub(super) counts: MessageCounts,
+    pub(super) traffic: Traffic,
     pub(super) lateness: Lateness,
     /// The time from the first node's launch to the first operation.
     pub(super) set_up: Duration,
@@ -97,7 +99,7 @@ pub(super) fn drive(
     recording.injections = driver.injections();
     driver.drain_stderr(driver.names.nodes());
     let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
-    let (now, counts) = (driver.now(), driver.run.message_counts());
+    let (now, counts, traffic) = (driver.now(), driver.run.message_counts(), driver.run.traffic());
     let (mut journal, lateness) = (std::mem::take(&mut driver.journal), std::mem::take(&mut driver.lateness));
     journal.complete(&mut driver.run, now, |Body(text)| text);
     let repeated_inits = std::mem::take(&mut driver.repeated_inits);
@@ -117,6 +119,7 @@ pub(super) fn drive(
     let (set_up, liveness) = outcome.inspect_err(|_| recording.journal = std::mem::take(&mut journal))?;
     Ok(DriverStats {
         counts,
+        traffic,
         lateness: Lateness::from_samples(lateness),
         set_up,
         cpu,
