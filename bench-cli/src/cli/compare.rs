@@ -9,8 +9,10 @@ use bench_report::comparison::{Comparison, Shown};
 use bench_report::overview::{Overview, Unfinished, sections_markdown, sections_text};
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
-use bench_report::{comparison, failures, markdown, plot, ranking, slopes, summary};
-use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures, standings};
+use bench_report::{bytes, comparison, failures, markdown, plot, ranking, slopes, summary};
+use bench_sweep::analysis::compare::{
+    CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
+};
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Series, View, Warning, names};
 use bench_sweep::campaign::sweep::origin::have_same_node;
@@ -215,7 +217,14 @@ pub(super) fn report(
     let beside_first = |(label, series): &(String, Vec<Series<'_>>)| {
         slopes::section([(&labels[0], &groups[0]), (label, series)])
     };
-    let slopes: Vec<_> = reported().map(|index| &named[index + 1]).filter_map(beside_first).collect();
+    let limits_bytes = limits.iter().any(|limits| limits.bytes_per_op().is_some());
+    let sizes: Vec<_> =
+        others.iter().map(|other| compare_bytes(question.threshold, &groups[0], other)).collect();
+    let size_sections = reported().filter_map(|index| {
+        bytes::section([&labels[0], &labels[index + 1]], &sizes[index], question.threshold, limits_bytes)
+    });
+    let slopes: Vec<_> =
+        size_sections.chain(reported().map(|index| &named[index + 1]).filter_map(beside_first)).collect();
     let width = output::prose_width();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
     let mut reminder = None;
@@ -236,7 +245,8 @@ pub(super) fn report(
             reminder = Some(verdicts).filter(|verdicts| has_scrolled && !verdicts.is_empty());
         }
         DifferencesFormat::Json => {
-            out!("{}", overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>())?)
+            let sizes: Vec<_> = sizes.iter().map(|changes| bytes::json(changes, limits_bytes)).collect();
+            out!("{}", overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?)
         }
         DifferencesFormat::Markdown => {
             let failed: String =

@@ -118,6 +118,7 @@ impl Answer {
             Choice::Indifferent => vec![NO_RECOMMENDATION.to_owned()],
             _ => best(advice),
         };
+        findings.extend(crate::headlines::reservations(decision));
         findings.extend(
             contender.map(|one| format!("fewer messages, but undecided: {}", describe(&one.assessed))),
         );

@@ -91,7 +91,13 @@ fn entries(name: &str, runs: &[&RunRecord]) -> Vec<Entry> {
         range: None,
         extra: extra.clone(),
     };
-    Metric::ALL.map(Metric::def).into_iter().filter_map(median).chain([failed]).collect()
+    Metric::ALL
+        .map(Metric::def)
+        .into_iter()
+        .chain([MetricDef::BYTES_PER_OP])
+        .filter_map(median)
+        .chain([failed])
+        .collect()
 }
 
 /// Rounds to four decimals, since the action shows every digit.

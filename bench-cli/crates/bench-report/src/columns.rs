@@ -21,11 +21,11 @@ pub(crate) fn split_parameters(sheet: &mut Sheet, series: &[Series<'_>]) {
     }
 }
 
-/// Removes the p99 and p95 columns, which no limit applies to, until the table fits in `width` characters.
+/// Removes the least important columns until the table fits in `width` characters.
 pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
-    for quantile in ["p99", "p95"] {
+    for title in ["p99", "busiest", "p95", "bytes/op"] {
         if sheet.text(0, usize::MAX).lines().any(|line| line.chars().count() > width) {
-            sheet.remove(quantile);
+            sheet.remove(title);
         }
     }
 }

@@ -44,14 +44,20 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
         let counts =
             [("runs", runs.len()), ("ok", ok)].map(|(name, count)| (name, Cell::Count(count as u64)));
         // In every workload, the latencies are in the columns named after those of `broadcast`.
-        let medians = MetricDef::ALL.iter().map(|metric| {
+        let median = |metric: &&MetricDef| {
             let median =
                 metric.spread(runs.iter().copied()).map_or(Cell::Empty, |spread| Cell::Number(spread.median));
             (metric.column(WorkloadKind::Broadcast).name, median)
-        });
+        };
+        // No column may move, so those that were added later follow `pareto`.
+        let (first, later): (Vec<&MetricDef>, Vec<&MetricDef>) =
+            MetricDef::ALL.iter().copied().partition(|metric| metric.is_maelstroms());
         let front = runs.iter().find_map(|run| *fronts.get(&run.run)?).map(Fronts::name);
-        let metrics =
-            counts.into_iter().chain(medians).chain([("pareto", front.map_or(Cell::Empty, Cell::from))]);
+        let metrics = counts
+            .into_iter()
+            .chain(first.iter().map(median))
+            .chain([("pareto", front.map_or(Cell::Empty, Cell::from))])
+            .chain(later.iter().map(median));
         let inner = parameters.names().zip(parameters.cells(&run.run));
         let inner = inner.chain(metrics.map(|(name, cell)| (name.to_owned(), cell)));
         let keys = columns::all().iter().filter(is_key);
@@ -161,6 +167,7 @@ mod tests {
         );
         assert_eq!(column("stable_p50_ms"), ["250.0", "", "250.0"]);
         assert_eq!(column("pareto"), ["both", "", "both"]);
+        assert!(header.iter().rev().take(3).eq(["busiest_share", "bytes_per_op", "pareto"]));
         assert_eq!(column("node_count"), ["25"; 3]);
     }
 }

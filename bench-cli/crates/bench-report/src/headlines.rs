@@ -1,6 +1,8 @@
 //! The few sentences that sum up a sweep. The terminal and the top of `report.html` share them.
 
-use bench_sweep::analysis::conclusions::{Candidate, Choice, Curve, Decision, Obstacle, Scenario};
+use bench_sweep::analysis::conclusions::{
+    Candidate, Choice, Curve, Decision, OPERATIONS_ON_A_MAC, Obstacle, Scenario,
+};
 use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
@@ -115,7 +117,30 @@ fn recommendation(decision: &Decision<'_>, axis: &Parameter) -> String {
         }
         (Choice::None, None) => "no measured configuration passes".to_owned(),
     };
-    format!("{}: {answer}", decision.title())
+    let sentences: Vec<String> = [answer].into_iter().chain(reservations(decision)).collect();
+    format!("{}: {}", decision.title(), sentences.join("; "))
+}
+
+/// Returns what speaks against the best configuration, as clauses.
+pub(crate) fn reservations(decision: &Decision<'_>) -> impl Iterator<Item = String> {
+    let mac = decision.miss_on_a_mac().map(|msgs_per_op| {
+        format!(
+            "if the node sends on a timer, it can miss the limit under Maelstrom on a Mac: {msgs_per_op:.2} msgs/op \
+             with only {OPERATIONS_ON_A_MAC} operations"
+        )
+    });
+    mac.into_iter().chain(fewer_bytes(decision))
+}
+
+fn fewer_bytes(decision: &Decision<'_>) -> Option<String> {
+    let (Choice::Best(best), Some(leaner)) = (decision.choice(), decision.leaner()) else { return None };
+    Some(format!(
+        "{} passes with far fewer bytes: {:.0} bytes/op instead of {:.0}, at {}",
+        leaner.assessed.configuration(),
+        leaner.median(MetricDef::BYTES_PER_OP)?,
+        best.median(MetricDef::BYTES_PER_OP)?,
+        messages(leaner)?
+    ))
 }
 
 /// Says what may save more messages than the best configuration, as a clause that begins with a semicolon.
@@ -140,7 +165,7 @@ fn outlook(decision: &Decision<'_>, axis: &Parameter) -> String {
 
 fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> String {
     match decision.obstacle(candidate) {
-        Obstacle::Missing(metric) => format!("has no value of {}", metric.label()),
+        Obstacle::Missing(metric) => format!("has no value of {}", metric.label),
         Obstacle::TooFewRuns if decision.is_always_met_by(candidate) => {
             "is within the limits, with too few runs to tell".to_owned()
         }
@@ -151,5 +176,42 @@ fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> String {
 
 /// Formats the median of the messages, as in the table next to these sentences.
 fn messages(candidate: &Candidate<'_>) -> Option<String> {
-    Some(format!("{:.2} msgs/op", MetricDef::MSGS_PER_OP.spread(candidate.runs.iter().copied())?.median))
+    Some(format!("{:.2} msgs/op", candidate.median(MetricDef::MSGS_PER_OP)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::{View, conclude};
+    use bench_sweep::examples::with_bytes;
+    use bench_sweep::spec::Limits;
+
+    use super::*;
+
+    /// Recommends for challenge 3e among configurations of a timeout, msgs/op and bytes/op, at 2000 operations.
+    fn said(configurations: &[(u64, f64, f64)]) -> String {
+        let runs = |&(timeout, messages, bytes): &(u64, f64, f64)| {
+            [1, 2, 3].map(|run| {
+                with_bytes(timeout, run, bytes)
+                    .with(|record| record.metrics_mut().msgs_per_op = Some(messages))
+            })
+        };
+        let records: Vec<_> = configurations.iter().flat_map(runs).collect();
+        recommendations(&conclude(&records, View::new(&Limits::CHALLENGES[1..]))).concat()
+    }
+
+    #[test]
+    fn a_passing_configuration_with_far_fewer_bytes_is_named() {
+        let leaner =
+            "; hub at 100 ms passes with far fewer bytes: 290 bytes/op instead of 4900, at 3.70 msgs/op";
+        assert!(said(&[(100, 3.7, 290.0), (200, 1.9, 4900.0)]).ends_with(leaner));
+        assert!(!said(&[(100, 3.7, 290.0), (200, 1.9, 500.0)]).contains("bytes"));
+        assert!(!said(&[(100, 25.0, 290.0), (200, 1.9, 4900.0)]).contains("bytes"));
+        assert!(!said(&[(100, 0.0, 0.0)]).contains("bytes"));
+    }
+
+    #[test]
+    fn macs_are_mentioned_only_if_fewer_operations_would_miss_the_limit() {
+        assert!(said(&[(500, 18.0, 1.0)]).ends_with("on a Mac: 21.77 msgs/op with only 1654 operations"));
+        assert!(!said(&[(500, 16.0, 1.0)]).contains("Mac"));
+    }
 }

@@ -32,6 +32,8 @@ pub mod advice;
 #[doc(hidden)]
 pub mod benchmark;
 pub mod brief;
+#[doc(hidden)]
+pub mod bytes;
 mod columns;
 pub mod comparison;
 mod compat;

@@ -83,12 +83,12 @@ impl Overview<'_> {
     /// Formats the comparisons as [`comparison::json`] does, with the keys `best`, `changed_verdicts` and
     /// `unfinished` added to each.
     pub fn json(&self) -> anyhow::Result<String> {
-        self.json_with(&[])
+        self.json_with(&[], &[])
     }
 
-    /// Like [`Overview::json`]. The key `gate` of each comparison has its element of `gates`, or `null`.
+    /// Like [`Overview::json`]. The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
     #[doc(hidden)]
-    pub fn json_with(&self, gates: &[Value]) -> anyhow::Result<String> {
+    pub fn json_with(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
         let mut all = Vec::new();
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
             let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
@@ -116,6 +116,7 @@ impl Overview<'_> {
                 .map(|one| json!({ "sweep": one.sweep, "done": one.done, "planned": one.planned }))
                 .collect();
             value["gate"] = gates.get(all.len()).cloned().into();
+            value["bytes"] = bytes.get(all.len()).cloned().into();
             all.push(value);
         }
         let text = serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")?;
@@ -181,5 +182,5 @@ fn configuration(best: &Assessed) -> Value {
 
 /// Names limits for programs, which look for a challenge's bare name.
 fn key(limits: &Limits) -> String {
-    if limits.name.is_empty() { limits.short() } else { limits.challenge().to_owned() }
+    if limits.label().is_empty() { limits.short() } else { limits.challenge().to_owned() }
 }

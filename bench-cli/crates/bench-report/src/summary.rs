@@ -86,6 +86,9 @@ fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
              timeouts beat it",
         );
     }
+    if series.iter().flat_map(|one| &one.records).any(|record| record.busiest_share().is_some()) {
+        legend.push_str("; busiest: the largest share of the messages that one node sends or receives");
+    }
     legend.push('.');
     if !limits.is_empty() {
         legend.push_str(
@@ -117,8 +120,9 @@ pub(crate) fn medians(
 ) -> Sheet {
     let series = conclusions.series();
     let correct = || series.iter().flat_map(|one| &one.records).filter(|record| record.is_ok());
-    let is_shown =
-        |metric: &&MetricDef| correct().next().is_none() || correct().any(|run| metric.of(run).is_some());
+    let is_shown = |metric: &&MetricDef| {
+        correct().next().is_none() && metric.is_maelstroms() || correct().any(|run| metric.of(run).is_some())
+    };
     let metrics: Vec<&MetricDef> = MetricDef::ALL.iter().copied().filter(is_shown).collect();
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
     sheet.header.extend(metrics.iter().map(|metric| metric.label.to_owned()));

@@ -20,9 +20,17 @@ pub struct LimitArgs {
     limit: Vec<Limits>,
     #[command(flatten)]
     own: OwnLimitArgs,
+    /// Limit on bytes/op, the size of the messages between nodes per operation
+    #[arg(long, value_name = "N", value_parser = bytes, hide_short_help = true)]
+    max_bytes_per_op: Option<f64>,
     /// Whether no limits apply, not even stored or default ones.
     #[arg(skip)]
     are_off: bool,
+}
+
+fn bytes(text: &str) -> Result<f64, String> {
+    let number = text.parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
+    number.ok_or_else(|| "give bytes/op as a number above 0, such as 500".to_owned())
 }
 
 /// Lists the challenges and their limits, for the help of `--limit`.
@@ -40,7 +48,7 @@ impl LimitArgs {
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
         let RunLimits { msgs_per_op, median, max } = self.own.limits();
-        let own = Limits { name: "", msgs_per_op, median, max };
+        let own = Limits { name: "", msgs_per_op, median, max }.with_bytes_per_op(self.max_bytes_per_op);
         let own = (!own.is_empty()).then_some(own);
         self.limit.iter().copied().chain(own).collect()
     }
@@ -106,7 +114,7 @@ mod tests {
 
     #[test]
     fn a_limit_that_nothing_can_meet_is_refused() {
-        for args in ["--max-median 0", "--max-latency 0ms", "--max-msgs-per-op 0"] {
+        for args in ["--max-median 0", "--max-latency 0ms", "--max-msgs-per-op 0", "--max-bytes-per-op 0"] {
             let error = try_parse(args).unwrap_err();
             assert!(error.contains("more than 0") || error.contains("above 0"), "{args}: {error}");
         }

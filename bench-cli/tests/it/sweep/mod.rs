@@ -1,6 +1,7 @@
 //! `bench-cli sweep` and `merge`.
 
 mod bundled_node;
+mod bytes;
 mod disk;
 mod engines;
 mod grid;

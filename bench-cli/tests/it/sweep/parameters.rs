@@ -42,7 +42,7 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     let fanouts = [1, 2].map(|fanout| ("fanout".to_owned(), Value::count(fanout)));
     assert!(rows.iter().all(|row| fanouts.contains(&row.run.parameters[0])));
     let csv = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
-    assert!(csv.lines().next().unwrap().ends_with(",param_fanout,param_period_ms"), "{csv}");
+    assert!(csv.lines().next().unwrap().contains(",warning,param_fanout,param_period_ms,"), "{csv}");
     assert!(place.path("out/runs/gossip-fanout2-period100ms-r1").is_dir());
     let spec = fs::read_to_string(place.path("out/sweep.toml")).unwrap();
     assert!(spec.contains("period = [\"50ms\", \"0.1s\"]") && !spec.contains("batch_timeout"), "{spec}");

@@ -102,8 +102,10 @@ impl<'a> DistributionPanel<'a> {
         let known: Vec<CumulativeCurve<'a>> = points
             .iter()
             .filter_map(|point| {
-                let runs: Vec<&Distribution> =
-                    series.at(point.x).filter_map(bench_sweep::record::RunRecord::stable_distribution).collect();
+                let runs: Vec<&Distribution> = series
+                    .at(point.x)
+                    .filter_map(bench_sweep::record::RunRecord::stable_distribution)
+                    .collect();
                 Some(CumulativeCurve {
                     label: point.label.clone(),
                     look: look(0, 1),

@@ -12,8 +12,8 @@ use bench_test::options::usage::UsageError;
 use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
-    BREAKDOWN, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS, Recommended,
-    heat_map, latency, overlay,
+    BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS,
+    Recommended, heat_map, latency, messages, overlay,
 };
 use crate::Picture;
 
@@ -91,7 +91,8 @@ impl<'c, 'a> Figures<'c, 'a> {
         let content = match &self.on_words {
             // Alternatives are side by side anyway, with their stars.
             Some(series)
-                if [LATENCY_FIT, MESSAGES].contains(&name) && !Series::are_alternatives(&self.series) =>
+                if [LATENCY_FIT, MESSAGES, BYTES].contains(&name)
+                    && !Series::are_alternatives(&self.series) =>
             {
                 Content { series, recommended: &[], ..self.content() }
             }
@@ -162,6 +163,7 @@ impl<'c, 'a> Figures<'c, 'a> {
         match name {
             LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
             MESSAGES => !lacks_messages,
+            BYTES => messages::has_bytes(&self.series),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
             DISTRIBUTION if is_imported => records().any(|record| record.stable_distribution().is_some()),
             EFFECTS => Parameter::varying(runs()).len() > 1,

@@ -56,7 +56,11 @@ const MAX_LIMIT_FACTOR: f64 = 1.25;
 pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Result<String> {
     let Content { series, limits, recommended, page } = content;
     if side_by_side::applies(series) {
-        return side_by_side::draw(content, "Latency", &[Metric::P50, Metric::P95, Metric::Max]);
+        return side_by_side::draw(
+            content,
+            "Latency",
+            &[Metric::P50, Metric::P95, Metric::Max].map(Metric::def),
+        );
     }
     let panels: Vec<LatencyPanel<'_>> =
         series.iter().zip(curves).map(|(series, curve)| LatencyPanel::new(series, curve)).collect();

@@ -2,7 +2,7 @@
 
 use super::chart::Chart;
 use super::style::{self, Colour, Look};
-use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::spec::Limits;
 
 const FONT_SIZE: i32 = 13;
@@ -18,13 +18,18 @@ pub(super) struct LimitLine {
 impl LimitLine {
     /// Returns a line for each of `limits` that constrains `metric`. Skips limits of 0, which a logarithmic
     /// axis cannot show.
-    pub(super) fn all(limits: &[Limits], metric: Metric, colour: Colour) -> Vec<LimitLine> {
+    pub(super) fn all(
+        limits: &[Limits],
+        metric: impl Into<&'static MetricDef>,
+        colour: Colour,
+    ) -> Vec<LimitLine> {
+        let metric: &MetricDef = metric.into();
         let line = |limits: &Limits| {
             let (_, value) =
-                limits.bounds().into_iter().find(|&(own, value)| own == metric && value > 0.0)?;
-            let name = if limits.name.is_empty() { "limit" } else { limits.name };
-            let unit = if metric == Metric::MsgsPerOp { "" } else { " ms" };
-            Some(LimitLine { value, label: format!("{name}: {} < {value}{unit}", metric.label()), colour })
+                limits.all_bounds().into_iter().find(|&(own, value)| own == metric && value > 0.0)?;
+            let name = if limits.label().is_empty() { "limit" } else { limits.name };
+            let label = format!("{name}: {} < {value} {}", metric.label, metric.unit);
+            Some(LimitLine { value, label: label.trim_end().to_owned(), colour })
         };
         limits.iter().filter_map(line).collect()
     }

@@ -1,4 +1,4 @@
-//! Messages per operation against the batch timeout, with the prediction of each strategy's model.
+//! Messages or bytes per operation against the batch timeout. Messages have the prediction of each strategy's model.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::side_by_side;
 use super::style::{self, Look, MUTED};
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::model::MessageModel;
 use bench_sweep::record::RunRecord;
 
@@ -29,11 +29,36 @@ const STEPS: u32 = 200;
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
+pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+    render(content, "Messages", MetricDef::MSGS_PER_OP)
+}
+
+/// Draws the plot of bytes as SVG.
+///
+/// # Errors
+/// If no run has them.
+pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
+    ensure!(has_bytes(content.series), "no run has a bytes_per_op above 0; to measure it, sweep again");
+    render(content, "Bytes", MetricDef::BYTES_PER_OP)
+}
+
+pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
+    let mut records = series.iter().flat_map(|one| &one.records);
+    records.any(|record| MetricDef::BYTES_PER_OP.of(record).is_some_and(|bytes| bytes > 0.0))
+}
+
+pub(super) fn axis_title(metric: &MetricDef) -> &'static str {
+    if metric == MetricDef::BYTES_PER_OP { "bytes/op (between nodes)" } else { axes::MESSAGES }
+}
+
+/// Draws `metric`. `what` begins the title.
+fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
+    let Content { series, limits, recommended, page } = content;
     if side_by_side::applies(series) {
-        return side_by_side::draw(content, "Messages", &[Metric::MsgsPerOp]);
+        return side_by_side::draw(content, what, &[metric]);
     }
-    let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series).into_iter().map(curves).collect();
+    let panels: Vec<Vec<MessageCurve<'_>>> =
+        multiples(series).into_iter().map(|panel| curves(panel, metric)).collect();
     let all = || panels.iter().flatten();
     ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
     let has_models = all().any(|curve| curve.model.is_some());
@@ -49,10 +74,11 @@ pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>
     } else {
         &["Lower is better. Points are runs; lines join the medians.", summarised]
     };
-    let title = format!("Messages against {}", series[0].axis.words());
+    let title = format!("{what} against {}", series[0].axis.words());
     let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
-    let limits = LimitLine::all(limits, Metric::MsgsPerOp, MUTED);
+    let limits = LimitLine::all(limits, metric, MUTED);
     let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
+    let y = y.titled(axis_title(metric));
     let entries = |panel: &Vec<MessageCurve<'_>>| {
         let curves = panel.iter().map(|curve| curve.entry(has_models));
         Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
@@ -79,11 +105,11 @@ pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>
     }))
 }
 
-fn curves<'a>(series: &'a [Series<'_>]) -> Vec<MessageCurve<'a>> {
+fn curves<'a>(series: &'a [Series<'_>], metric: &'static MetricDef) -> Vec<MessageCurve<'a>> {
     series
         .iter()
         .zip(style::of_series(series))
-        .map(|(series, look)| MessageCurve::new(series, look))
+        .map(|(series, look)| MessageCurve::new(series, look, metric))
         .collect()
 }
 
@@ -94,7 +120,7 @@ fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String
     let models = curves.iter().filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
     let messages =
         Axis::logarithmic(runs().map(|at| at.1).chain(models).chain(limits.iter().map(|limit| limit.value)));
-    (Axis::of_parameter(runs().map(|at| at.0)).titled(title), messages.titled(axes::MESSAGES))
+    (Axis::of_parameter(runs().map(|at| at.0)).titled(title), messages)
 }
 
 /// Returns the model's messages per operation at a batch timeout in milliseconds.
@@ -111,9 +137,14 @@ struct MessageCurve<'a> {
 }
 
 impl<'a> MessageCurve<'a> {
-    fn new(series: &'a Series<'_>, look: Look) -> MessageCurve<'a> {
-        let runs = RunPoint::all(series, Metric::MsgsPerOp);
-        MessageCurve { series, look, runs, model: series.message_model() }
+    fn new(series: &'a Series<'_>, look: Look, metric: &'static MetricDef) -> MessageCurve<'a> {
+        let runs = RunPoint::all(series, metric);
+        MessageCurve {
+            series,
+            look,
+            runs,
+            model: series.message_model().filter(|_| metric == MetricDef::MSGS_PER_OP),
+        }
     }
 
     /// Returns the legend entry. It says "no model" if this series has no model but others do.
@@ -146,7 +177,18 @@ mod tests {
     use node::StrategyKind;
 
     use bench_sweep::examples::example;
-    use bench_sweep::examples::of_strategy;
+    use bench_sweep::examples::{of_strategy, with_bytes};
+    use bench_sweep::spec::Limits;
+
+    #[test]
+    fn bytes_have_their_limit_and_no_model() {
+        let records = [(50, 900.0), (400, 250.0)].map(|(timeout, bytes)| with_bytes(timeout, 1, bytes));
+        let (series, limits) = (Series::group(&records), [Limits::default().with_bytes_per_op(Some(300.0))]);
+        let svg = draw_bytes(Content { limits: &limits, ..Content::of(&series) }).unwrap();
+        assert!(svg.contains("Bytes against batch timeout") && svg.contains(">limit: bytes/op &lt; 300<"));
+        assert!(!svg.contains("model"));
+        assert!(draw_bytes(Content::of(&Series::group(&[example(50, 1)]))).is_err());
+    }
 
     #[test]
     fn only_strategies_with_a_model_have_a_curve() {

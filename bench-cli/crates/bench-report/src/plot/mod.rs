@@ -101,6 +101,8 @@ pub const LATENCY_FIT: &str = "latency-fit";
 #[doc(hidden)]
 pub const MESSAGES: &str = "msgs-per-op";
 
+const BYTES: &str = "bytes-per-op";
+
 const FRONTIER: &str = "frontier";
 
 /// The file name of the plot of waiting and network time, which needs the routes in `routes.csv`.
@@ -129,4 +131,5 @@ pub const PLOTS: &[PlotKind] = &[
         crate::compat::heat_map_plot,
     ),
     (BREAKDOWN, "Where the median value spends its time", breakdown::draw),
+    (BYTES, "Bytes between nodes per operation", messages::draw_bytes),
 ];

@@ -43,7 +43,7 @@ impl Recommended {
                 };
                 let Some(x) = own.x(run) else { continue };
                 let same = all.iter_mut().find(|other| other.series == own.name && other.x == x);
-                match (same, decision.limits().name) {
+                match (same, decision.limits().label()) {
                     (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
                     (Some(same), name) if same.is_unclear == is_unclear => same.label += &format!(", {name}"),
                     (same, name) => {
@@ -131,7 +131,7 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::{BREAKDOWN, Content, EFFECTS, HEAT_MAP, PLOTS};
+    use crate::plot::{BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, PLOTS};
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
     use bench_sweep::spec::Limits;
@@ -152,7 +152,8 @@ mod tests {
         let records = swept(&[100, 200, 300, 1000]);
         let series = Series::group(&records);
         let draw = |limits: &[Limits]| {
-            let pictures = PLOTS.iter().filter(|(name, ..)| ![BREAKDOWN, EFFECTS, HEAT_MAP].contains(name));
+            let pictures =
+                PLOTS.iter().filter(|(name, ..)| ![BREAKDOWN, BYTES, EFFECTS, HEAT_MAP].contains(name));
             let recommended = Recommended::all(&series, limits);
             let content = Content { limits, recommended: &recommended, ..Content::of(&series) };
             pictures.map(|(name, _, draw)| (name, draw(content).unwrap())).collect::<Vec<_>>()

@@ -4,7 +4,7 @@ use super::canvas::Note;
 use super::chart::Chart;
 use super::shapes::Point;
 use super::style::Look;
-use bench_sweep::analysis::{Metric, Series, names};
+use bench_sweep::analysis::{MetricDef, Series, names};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::run_name;
 use bench_sweep::stats::groups::{Group, Groups};
@@ -23,7 +23,8 @@ pub struct RunPoint<'a> {
 
 impl<'a> RunPoint<'a> {
     /// Returns the runs of a series whose `metric` is positive, as a logarithmic axis requires.
-    pub fn all(series: &'a Series<'_>, metric: Metric) -> Vec<RunPoint<'a>> {
+    pub fn all(series: &'a Series<'_>, metric: impl Into<&'static MetricDef>) -> Vec<RunPoint<'a>> {
+        let metric: &MetricDef = metric.into();
         let runs = series.runs(|record| metric.of(record).filter(|&value| value > 0.0));
         runs.map(|(at, record)| RunPoint { at, record }).collect()
     }

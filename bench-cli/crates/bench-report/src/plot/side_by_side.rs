@@ -1,7 +1,7 @@
 //! Metrics against words, which have neither an order nor a line: a column of runs for each word.
 
 use anyhow::ensure;
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::distinct;
@@ -92,20 +92,20 @@ impl<'a> Columns<'a> {
     }
 }
 
-fn look(metric: Metric) -> Look {
-    match metric {
-        Metric::MsgsPerOp => Look::solid(INK),
-        Metric::P50 => style::of(Quantile::P50),
-        Metric::P95 => style::of(Quantile::P95),
-        Metric::Max => style::of(Quantile::Max),
-    }
+fn look(metric: &MetricDef) -> Look {
+    let quantile = Quantile::ALL.into_iter().find(|quantile| quantile.label() == metric.label);
+    quantile.map_or(Look::solid(INK), style::of)
 }
 
 /// Draws `metrics`, which have the same unit, as SVG. `what` begins the title.
 ///
 /// # Errors
 /// If no run is ok.
-pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyhow::Result<String> {
+pub(super) fn draw(
+    content: Content<'_>,
+    what: &str,
+    metrics: &[&'static MetricDef],
+) -> anyhow::Result<String> {
     let Content { series, limits, recommended, page } = content;
     let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
@@ -115,10 +115,10 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
     let limits = metrics.iter().flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour));
     let limits: Vec<LimitLine> = limits.filter(|line| line.value <= 1.25 * highest).collect();
     let (y_title, entries) = match metrics {
-        [Metric::MsgsPerOp] => (axes::MESSAGES.to_owned(), Vec::new()),
+        [ratio] if ratio.unit.is_empty() => (super::messages::axis_title(ratio).to_owned(), Vec::new()),
         _ => (
             format!("{} (ms)", Series::latency_name(series)),
-            metrics.iter().map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label())).collect(),
+            metrics.iter().map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label)).collect(),
         ),
     };
     let y = Axis::linear(limits.iter().map(|line| line.value).fold(highest, f64::max)).titled(y_title);

@@ -13,10 +13,13 @@
 //!
 //! The tests compare means, whereas the tables and plots of a single sweep show medians.
 
+mod bytes;
 mod pairing;
 mod standing;
 mod t_test;
 
+#[doc(hidden)]
+pub use self::bytes::{BytesChange, compare_bytes};
 pub(crate) use self::pairing::Pair;
 #[doc(hidden)]
 pub use self::pairing::{Configuration, Counts, configurations, name, pairs};
@@ -24,6 +27,7 @@ pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
 use super::lateness::lowest_if_punctual;
 use super::metric::Metric;
+use super::metric_table::MetricDef;
 use super::series::Series;
 use crate::spec::Limits;
 use crate::stats::groups::Group;
@@ -179,7 +183,9 @@ pub(crate) fn tests(
     let against = |other: &Vec<Series<'_>>| {
         let pairs = pairs(baseline, other);
         let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Metric::ALL.into_iter().flat_map(move |metric| compare_metric(before, after, metric, options))
+            Metric::ALL
+                .into_iter()
+                .flat_map(move |metric| compare_metric(before, after, (metric.def(), metric), options))
         });
         differences.collect()
     };
@@ -213,17 +219,18 @@ pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFai
     configurations(baseline, other).into_iter().filter(Configuration::fails_anew).map(failure).collect()
 }
 
+/// Tests the values of `source`, on the scale and under the name of `metric`.
 fn compare_metric(
     before: &Series<'_>,
     after: &Series<'_>,
-    metric: Metric,
+    (source, metric): (&'static MetricDef, Metric),
     options: &CompareOptions,
 ) -> Vec<Tested> {
-    let pairs = Pair::all(before, after, metric);
+    let pairs = Pair::all(before, after, source);
     let series = name(before, after);
     let tested = |x: Option<f64>, role, of: &[Pair]| {
         let twins: Option<Vec<Pair>> =
-            of.iter().map(|pair| Pair::of_twins(before, after, metric, pair.before.x)).collect();
+            of.iter().map(|pair| Pair::of_twins(before, after, source, pair.before.x)).collect();
         let independent = TTest::new(of, metric);
         let paired = twins.as_deref().and_then(|twins| Some((twins, TTest::paired(twins, metric)?)));
         let (of, test) = match paired {

@@ -56,7 +56,9 @@ impl Limits {
         let could_be_met = |(metric, limit): (Metric, f64)| {
             lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
         };
-        self.are_exceeded_by(record) && self.bounds().into_iter().all(could_be_met)
+        let has_few_bytes =
+            self.bytes_per_op().is_none_or(|limit| record.bytes_per_op().is_some_and(|bytes| bytes < limit));
+        has_few_bytes && self.are_exceeded_by(record) && self.bounds().into_iter().all(could_be_met)
     }
 
     /// Returns those runs of one configuration by which it is held to the limits; perhaps none.

@@ -39,6 +39,14 @@ macro_rules! latency {
     };
 }
 
+impl PartialEq for MetricDef {
+    fn eq(&self, other: &MetricDef) -> bool {
+        self.label == other.label
+    }
+}
+
+impl Eq for MetricDef {}
+
 impl MetricDef {
     pub const MSGS_PER_OP: &MetricDef = &MetricDef {
         label: "msgs/op",
@@ -54,8 +62,40 @@ impl MetricDef {
     pub const P99: &MetricDef = &latency!(P99, "p99", "p99");
     pub const MAX: &MetricDef = &latency!(Max, "max", "max");
 
+    pub const BYTES_PER_OP: &MetricDef = &MetricDef {
+        label: "bytes/op",
+        noun: "bytes/op",
+        unit: "",
+        decimals: 0,
+        resolution: 0.0,
+        columns: ["bytes_per_op"; 2],
+        value: RunRecord::bytes_per_op,
+    };
+    pub const BUSIEST_SHARE: &MetricDef = &MetricDef {
+        label: "busiest",
+        noun: "share of the busiest node",
+        unit: "",
+        decimals: 2,
+        resolution: 0.0,
+        columns: ["busiest_share"; 2],
+        value: RunRecord::busiest_share,
+    };
+
     /// Every metric, in the order of table columns.
-    pub const ALL: &[&MetricDef] = &[Self::MSGS_PER_OP, Self::MEDIAN, Self::P95, Self::P99, Self::MAX];
+    pub const ALL: &[&MetricDef] = &[
+        Self::MSGS_PER_OP,
+        Self::MEDIAN,
+        Self::P95,
+        Self::P99,
+        Self::MAX,
+        Self::BYTES_PER_OP,
+        Self::BUSIEST_SHARE,
+    ];
+
+    /// Returns whether Maelstrom's results have the metric. The others need a record of the messages.
+    pub fn is_maelstroms(&self) -> bool {
+        ![Self::BYTES_PER_OP, Self::BUSIEST_SHARE].contains(&self)
+    }
 
     /// Finds the metric with this heading, in any letter case.
     pub fn from_label(label: &str) -> Option<&'static MetricDef> {
@@ -87,13 +127,13 @@ impl MetricDef {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::example;
+    use crate::examples::with_bytes;
     use crate::record::columns::Cell;
 
     #[test]
     fn a_metric_is_what_its_column_holds_in_every_workload() {
         for &workload in WorkloadKind::ALL.iter() {
-            let record = example(100, 1).with(|record| record.run.settings.workload = workload);
+            let record = with_bytes(100, 1, 238.0).with(|record| record.run.settings.workload = workload);
             for metric in MetricDef::ALL {
                 let cell = match metric.column(workload).cell(&record) {
                     Cell::Count(count) => count as f64,

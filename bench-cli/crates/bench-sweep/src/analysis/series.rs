@@ -149,6 +149,10 @@ impl<'a> Series<'a> {
 
     /// Returns `(x, metric value)` for each ok run.
     pub fn values(&self, metric: Metric) -> Vec<(f64, f64)> {
+        self.values_of(metric.def())
+    }
+
+    pub(crate) fn values_of(&self, metric: &super::MetricDef) -> Vec<(f64, f64)> {
         self.runs(|record| metric.of(record)).map(|(at, _)| at).collect()
     }
 

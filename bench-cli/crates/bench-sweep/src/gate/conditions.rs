@@ -148,7 +148,7 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
     };
     decision.candidates().iter().filter(is_open).find_map(|one| match decision.obstacle(one) {
         Obstacle::Missing(metric) => {
-            Some(format!("{} is missing for {}", metric.label(), one.assessed.configuration()))
+            Some(format!("{} is missing for {}", metric.label, one.assessed.configuration()))
         }
         _ => None,
     })

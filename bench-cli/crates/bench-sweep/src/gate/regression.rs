@@ -7,8 +7,10 @@ use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required};
-use crate::analysis::advice::Verdict;
-use crate::analysis::compare::{CompareOptions, Conclusion, Difference, Tested, standings, tests};
+use crate::analysis::advice::{PROOF, Verdict};
+use crate::analysis::compare::{
+    CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
+};
 use crate::analysis::{Metric, Series};
 use crate::spec::Limits;
 
@@ -31,6 +33,9 @@ pub fn regression(
         sweeps.doubt_fewer_runs(&shared, &mut checks);
         sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
         check_limits(sweeps, limits, &mut checks);
+        if limits.iter().any(|limits| limits.bytes_per_op().is_some()) {
+            check_bytes(sweeps, options.threshold, &mut checks);
+        }
         let visible = check_values(sweeps, &tests, options, &mut checks);
         let covered = format!(
             "{} no worse ({}). Changes below {:.0} % can go unnoticed.",
@@ -77,6 +82,29 @@ fn check_limits(sweeps: &Sweeps<'_>, limits: &[Limits], checks: &mut Checks) {
             standing.changes.iter().filter(|one| (one.before, one.after) == (Verdict::Pass, Verdict::Fail));
         let limits = standing.limits;
         checks.failures.extend(broken.map(|one| format!("{} no longer meets {limits}", one.configuration)));
+    }
+}
+
+/// Checks bytes per operation. They count only if they have a limit, so that a gate that predates them keeps its answer.
+fn check_bytes(sweeps: &Sweeps<'_>, threshold: f64, checks: &mut Checks) {
+    let [before, after] = &sweeps.series;
+    let changes = compare_bytes(threshold, before, after);
+    if changes.len() < pairs(before, after).len() {
+        let has_bytes = after.iter().flat_map(|one| &one.records).any(|run| run.bytes_per_op().is_some());
+        let lacking = if has_bytes { &sweeps.before } else { &sweeps.after };
+        checks.doubt(
+            "bytes/op has a limit, but was not measured in both sweeps".to_owned(),
+            lacking.repeated(),
+        );
+    }
+    for change in changes {
+        let (series, percent) = (&change.series, 100.0 * change.relative);
+        if change.conclusion == Conclusion::Worse {
+            checks.failures.push(format!("{series} is worse: {percent:+.1} % bytes/op"));
+        } else if change.interval.is_some_and(|(_, high)| high >= f64::max(1.0, 2.0 * threshold)) {
+            let noisy = format!("the runs of {series} are so noisy that twice the bytes could go unnoticed");
+            checks.doubt(noisy, sweeps.with_runs(PROOF as u32));
+        }
     }
 }
 

@@ -55,7 +55,8 @@ impl<T> Lines<T> {
             });
             let is_last = lines.peek().is_none() && !table.ends_with_newline();
             match row {
-                Ok(row) if !(is_last && may_be_truncated) => read.rows.push(row),
+                // A spreadsheet writes whole files, often without the last newline.
+                Ok(row) if !(is_last && may_be_truncated) || is_recased => read.rows.push(row),
                 Err(problem) if !is_last => read.unread.push(format!("line {line}{problem}")),
                 _ => read.torn = Some(line),
             }

@@ -14,12 +14,17 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::record::are_known;
 
+/// The flag for a limit on bytes. Other programs build [`Limits`], so it cannot get a field, and has this flag with
+/// its value as its name instead.
+const BYTES_FLAG: &str = "max-bytes-per-op";
+
 /// Exclusive upper limits on a run's metrics. `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[serde(into = "LimitsTable")]
 pub struct Limits {
     /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits. In a report on
-    /// other settings than the challenge's, the difference follows: `3d at 5 nodes`.
+    /// other settings than the challenge's, the difference follows: `3d at 5 nodes`. User-defined limits that
+    /// include one on bytes have that as their name: `max-bytes-per-op=200`.
     pub name: &'static str,
     /// The limit on messages between nodes per operation.
     pub msgs_per_op: Option<f64>,
@@ -41,10 +46,29 @@ impl Limits {
         Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
     }
 
+    /// Adds a limit on bytes per operation to user-defined limits.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_bytes_per_op(self, limit: Option<f64>) -> Limits {
+        debug_assert!(self.label().is_empty(), "a challenge has its own limits");
+        Limits { name: limit.map_or("", |limit| interned(format!("{BYTES_FLAG}={limit}"))), ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn bytes_per_op(&self) -> Option<f64> {
+        self.name.strip_prefix(BYTES_FLAG)?.strip_prefix('=')?.parse().ok()
+    }
+
+    /// Returns the name to show, which is empty for user-defined limits.
+    #[doc(hidden)]
+    pub fn label(&self) -> &'static str {
+        if self.bytes_per_op().is_some() { "" } else { self.name }
+    }
+
     /// Returns the challenge's name alone.
     #[doc(hidden)]
     pub fn challenge(&self) -> &'static str {
-        self.name.split(' ').next().unwrap_or_default()
+        self.label().split(' ').next().unwrap_or_default()
     }
 
     fn stage(&self) -> Option<&'static Stage> {
@@ -57,6 +81,7 @@ impl Limits {
     #[must_use]
     pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
         let name = match self.differences(runs).join(", ") {
+            _ if self.label().is_empty() => self.name,
             differences if differences.is_empty() => self.challenge(),
             differences => interned(format!("{} at {differences}", self.challenge())),
         };
@@ -99,23 +124,24 @@ impl Limits {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.msgs_per_op.is_none() && self.median.is_none() && self.max.is_none()
+        self.all_bounds().is_empty()
     }
 
     /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
     /// express only one set of user-defined limits, so any further sets are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
         let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
-            several.iter().partition(|limits| limits.name.is_empty());
+            several.iter().partition(|limits| limits.label().is_empty());
         let names = challenges.iter().map(|limits| limits.challenge()).collect::<Vec<_>>().join(",");
         let own = own.first().copied().copied().unwrap_or_default();
+        let bytes = own.bytes_per_op().map(|limit| (BYTES_FLAG, limit.to_string()));
         let own = RunLimits { msgs_per_op: own.msgs_per_op, median: own.median, max: own.max };
-        (!names.is_empty()).then_some(("limit", names)).into_iter().chain(own.flags()).collect()
+        (!names.is_empty()).then_some(("limit", names)).into_iter().chain(own.flags()).chain(bytes).collect()
     }
 
     /// Returns a heading: the challenge's name, or else the limits themselves.
     pub fn short(&self) -> String {
-        if self.name.is_empty() { self.to_string() } else { self.name.to_owned() }
+        if self.label().is_empty() { self.to_string() } else { self.name.to_owned() }
     }
 
     /// Returns the longest batch timeout that could meet the limits, or `None` if latency is unlimited.
@@ -145,14 +171,15 @@ struct LimitsTable {
     msgs_per_op: Option<f64>,
     median_ms: Option<u64>,
     max_ms: Option<u64>,
+    bytes_per_op: Option<f64>,
 }
 
 impl<'de> Deserialize<'de> for Limits {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Limits, D::Error> {
-        let LimitsTable { challenge, msgs_per_op, median_ms, max_ms } =
+        let LimitsTable { challenge, msgs_per_op, median_ms, max_ms, bytes_per_op } =
             Deserialize::deserialize(deserializer)?;
         let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
-        let own = Limits { name: "", msgs_per_op, median, max };
+        let own = Limits { name: "", msgs_per_op, median, max }.with_bytes_per_op(bytes_per_op);
         if challenge.is_some() && !own.is_empty() {
             return Err(D::Error::custom(
                 "a challenge has its own limits; put yours below another [[limits]]",
@@ -163,12 +190,12 @@ impl<'de> Deserialize<'de> for Limits {
 }
 
 impl From<Limits> for LimitsTable {
-    fn from(limits @ Limits { name, msgs_per_op, median, max }: Limits) -> LimitsTable {
-        if !name.is_empty() {
+    fn from(limits @ Limits { msgs_per_op, median, max, .. }: Limits) -> LimitsTable {
+        if !limits.label().is_empty() {
             return LimitsTable { challenge: Some(limits.challenge().to_owned()), ..LimitsTable::default() };
         }
         let [median_ms, max_ms] = [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
-        LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms }
+        LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms, bytes_per_op: limits.bytes_per_op() }
     }
 }
 
@@ -189,11 +216,12 @@ impl fmt::Display for Limits {
             self.msgs_per_op.map(|limit| format!("msgs/op < {limit:.2}")),
             latency("median", self.median),
             latency("max", self.max),
+            self.bytes_per_op().map(|limit| format!("bytes/op < {limit}")),
         ]
         .into_iter()
         .flatten()
         .collect();
-        match self.name {
+        match self.label() {
             "" => f.write_str(&limits.join(", ")),
             name => write!(f, "{name} ({})", limits.join(", ")),
         }
@@ -212,6 +240,18 @@ mod tests {
         assert_eq!(own.to_string(), "max < 2000 ms");
         assert_eq!("3D".parse(), Ok(limits));
         assert!("3f".parse::<Limits>().unwrap_err().contains("3d or 3e"));
+    }
+
+    #[test]
+    fn a_limit_on_bytes_is_shown_stored_and_repeated() {
+        let limits = Limits { msgs_per_op: Some(2.0), ..Limits::default() }.with_bytes_per_op(Some(200.5));
+        assert_eq!(limits.short(), "msgs/op < 2.00, bytes/op < 200.5");
+        assert_eq!((limits.at([&Settings::default()]), limits.challenge()), (limits, ""));
+        assert_eq!(Limits::flags(&[limits])[1], ("max-bytes-per-op", "200.5".to_owned()));
+        let stored = toml::to_string(&limits).unwrap();
+        assert_eq!(stored, "msgs_per_op = 2.0\nbytes_per_op = 200.5\n");
+        assert_eq!(toml::from_str::<Limits>(&stored).unwrap(), limits);
+        assert!(toml::from_str::<Limits>("challenge = '3e'\nbytes_per_op = 1").is_err());
     }
 
     #[test]

@@ -27,10 +27,11 @@ const REASONS: &[(&str, &str, &str)] = &[
     ("test soak", "--run-timeout", "derives a run's deadline from --time-limit; leave it out"),
     ("test soak", "--dry-run", "has no list of runs to print; leave it out, or check the node with doctor"),
     ("test", "--fail-if", "judges single runs; use --max-msgs-per-op, --max-median or --max-latency"),
+    ("test", "--max-bytes-per-op", "has no limit on bytes; give it to sweep, with --fail-if unmet"),
     ("test", "--strategy", "runs the program of --bin; use simulate --strategy for the bundled node"),
     (
         "soak",
-        "--limit --max-msgs-per-op --max-median --max-latency --fail-if",
+        "--limit --max-msgs-per-op --max-bytes-per-op --max-median --max-latency --fail-if",
         "varies latencies and faults, so limits do not apply to its runs; leave it out, or use test or sweep",
     ),
     ("soak", "--keep --no-plots", "keeps only the run that fails, with its plots; leave it out"),

@@ -23,6 +23,7 @@
 use bench_harness::named;
 
 use crate::analysis::metric::Metric;
+use crate::analysis::metric_table::MetricDef;
 use crate::analysis::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -140,31 +141,36 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     });
     let predictors = Series { records: predictors.collect(), ..series.clone() };
     let samples = Metric::ALL.map(|metric| Groups::of(&predictors.values(metric)));
-    let tails = limits.bounds().len().max(2) as f64;
+    let bytes = Groups::of(&predictors.values_of(MetricDef::BYTES_PER_OP));
+    let tails = limits.all_bounds().len().max(2) as f64;
     let assessed = |Point { x, label, runs, .. }| {
         let figures = Metric::ALL.map(|metric| {
             predict(&samples[metric as usize].around(x), x, (1.0 - CONFIDENCE) / tails, metric.resolution())
         });
-        let verdict = verdict(&series.at(x).collect::<Vec<_>>(), &figures, limits);
+        let bytes = predict(&bytes.around(x), x, (1.0 - CONFIDENCE) / tails, 0.0);
+        let of_metrics = limits.bounds().into_iter().map(|(metric, limit)| (figures[metric as usize], limit));
+        let bounds = of_metrics.chain(limits.bytes_per_op().map(|limit| (bytes, limit)));
+        let of_bounds = bounds.map(verdict_of_bound).max().unwrap_or(Verdict::Pass);
+        let verdict = verdict(&series.at(x).collect::<Vec<_>>(), of_bounds, limits);
         Assessed { series: series.name.clone(), x, label, runs, verdict, figures }
     };
     series.by_x().into_iter().map(assessed).collect()
 }
 
-/// Judges the `runs` of one configuration.
-fn verdict(runs: &[&RunRecord], predicted: &[Option<Predicted>], limits: &Limits) -> Verdict {
+/// Judges the `runs` of one configuration. `of_bounds` is the verdict of their prediction bounds alone.
+fn verdict(runs: &[&RunRecord], of_bounds: Verdict, limits: &Limits) -> Verdict {
     let evidence = limits.evidence(runs.iter().copied());
     let has_failed =
         evidence.iter().any(|run| !run.is_ok()) || evidence.iter().all(|run| limits.are_exceeded_by(run));
     let can_pass = evidence.len() > 1
         && evidence.iter().all(|run| limits.are_met_by(run))
         && runs.iter().all(|run| run.is_result());
-    match verdict_of_bounds(predicted, limits) {
+    match of_bounds {
         _ if evidence.is_empty() => Verdict::Unclear,
         _ if has_failed => Verdict::Fail,
         _ if can_pass && evidence.len() >= PROOF => Verdict::Pass,
         Verdict::Pass if !can_pass => Verdict::Unclear,
-        of_bounds => of_bounds,
+        _ => of_bounds,
     }
 }
 
@@ -184,22 +190,19 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
     Some(Predicted { mean, margin })
 }
 
-fn verdict_of_bounds(metrics: &[Option<Predicted>], limits: &Limits) -> Verdict {
-    let limit_verdict = |(metric, limit): (Metric, f64)| match metrics[metric as usize] {
-        None => Verdict::Unclear,
+fn verdict_of_bound((predicted, limit): (Option<Predicted>, f64)) -> Verdict {
+    match predicted {
         Some(Predicted { mean, margin: None }) if mean >= limit => Verdict::Fail,
-        Some(Predicted { margin: None, .. }) => Verdict::Unclear,
         Some(Predicted { mean, margin: Some(margin) }) if mean + margin < limit => Verdict::Pass,
         Some(Predicted { mean, margin: Some(margin) }) if mean - margin >= limit => Verdict::Fail,
-        Some(_) => Verdict::Unclear,
-    };
-    limits.bounds().into_iter().map(limit_verdict).max().unwrap_or(Verdict::Pass)
+        _ => Verdict::Unclear,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::{example, with_max};
+    use crate::examples::{example, with_bytes, with_max};
     use crate::record::Status;
 
     fn verdict_with(max_ms: u64, runs: u32, change: fn(&mut RunRecord)) -> Verdict {
@@ -213,6 +216,17 @@ mod tests {
         let killed = |record: &mut RunRecord| record.measured.status = Status::RunnerFailed;
         assert_eq!([0, 3, 20].map(|runs| verdict_with(301, runs, killed)), [Verdict::Unclear; 3]);
         assert_eq!(verdict_with(700, 3, killed), Verdict::Fail);
+    }
+
+    #[test]
+    fn bytes_are_held_to_their_limit_with_a_margin() {
+        let verdict = |records: &[RunRecord], limit| {
+            assess(&Series::group(records)[0], &Limits::default().with_bytes_per_op(Some(limit)))[0].verdict
+        };
+        let records = [(1, 198.0), (2, 200.0), (3, 202.0)].map(|(run, bytes)| with_bytes(100, run, bytes));
+        let verdicts = [250.0, 203.0, 198.0].map(|limit| verdict(&records, limit));
+        assert_eq!(verdicts, [Verdict::Pass, Verdict::Unclear, Verdict::Fail]);
+        assert_eq!(verdict(&[example(100, 1), example(100, 2)], 250.0), Verdict::Unclear);
     }
 
     #[test]

@@ -10,6 +10,7 @@ use bench_test::options::engine::ClockKind;
 
 use super::SIGNIFICANCE;
 use crate::analysis::metric::Metric;
+use crate::analysis::metric_table::MetricDef;
 use crate::analysis::series::Series;
 use crate::record::RunRecord;
 use crate::stats::distribution::fisher_exact;
@@ -120,8 +121,9 @@ pub(crate) struct Pair {
 
 impl Pair {
     /// Pairs the samples of one metric at each timeout that both series have.
-    pub fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
-        let [before, after] = [before, after].map(|series| Groups::of(&series.values(metric)));
+    pub fn all(before: &Series<'_>, after: &Series<'_>, metric: impl Into<&'static MetricDef>) -> Vec<Pair> {
+        let metric: &MetricDef = metric.into();
+        let [before, after] = [before, after].map(|series| Groups::of(&series.values_of(metric)));
         let pair = |before: &Group| {
             let after = after.as_slice().iter().find(|after| after.x == before.x)?;
             Some(Pair { before: before.clone(), after: after.clone() })
@@ -131,7 +133,7 @@ impl Pair {
 
     /// Collects the *twins* at `x`, in the same order on both sides: simulated runs with equal seeds, which meet the
     /// same operations and faults. Returns `None` if there are none.
-    pub fn of_twins(before: &Series<'_>, after: &Series<'_>, metric: Metric, x: f64) -> Option<Pair> {
+    pub fn of_twins(before: &Series<'_>, after: &Series<'_>, metric: &MetricDef, x: f64) -> Option<Pair> {
         let keyed = |run: &RunRecord| {
             let is_simulated = run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
             Some(((run.run.seed.filter(|_| is_simulated)?, run.run.repetition), metric.of(run)?))

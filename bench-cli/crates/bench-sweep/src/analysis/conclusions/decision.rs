@@ -1,12 +1,19 @@
 //! Which configuration of one scenario is best within one set of limits.
 
+use bench_harness::settings::Settings;
+
 use super::curve::Curve;
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::warning::ignores_timeout;
-use crate::analysis::{Advice, Metric, MetricDef, Series};
-use crate::record::RunRecord;
+use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series};
+use crate::record::{MaybeMissing as _, RunRecord};
 use crate::spec::Limits;
+use crate::stats::median::Spread;
+
+/// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
+/// have about 1950.
+pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 
 /// A configuration with its verdict.
 #[derive(Clone, Debug)]
@@ -14,6 +21,13 @@ use crate::spec::Limits;
 pub struct Candidate<'a> {
     pub assessed: Assessed,
     pub runs: Vec<&'a RunRecord>,
+}
+
+impl Candidate<'_> {
+    /// Returns the median of `metric`, as tables show it.
+    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
+        Some(metric.spread(self.runs.iter().copied())?.median)
+    }
 }
 
 /// The answer to "which configuration should I use?".
@@ -33,7 +47,7 @@ pub enum Choice<'d, 'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
     /// A limited metric was not measured.
-    Missing(Metric),
+    Missing(&'static MetricDef),
     /// It has fewer than two runs that count.
     TooFewRuns,
     /// Its prediction interval includes a limit.
@@ -145,6 +159,31 @@ impl<'a> Decision<'a> {
         self.contender.filter(|_| !self.is_indifferent).map(|index| &self.candidates[index])
     }
 
+    /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
+    pub fn leaner(&self) -> Option<&Candidate<'a>> {
+        const MIN_FACTOR: f64 = 2.0;
+        let Choice::Best(best) = self.choice() else { return None };
+        let passing = self.candidates.iter().filter(|one| one.assessed.verdict == Verdict::Pass);
+        let with_bytes = passing.filter_map(|one| Some((one, one.median(MetricDef::BYTES_PER_OP)?)));
+        let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
+        let most = best.median(MetricDef::BYTES_PER_OP)?;
+        (most > bytes && most >= MIN_FACTOR * bytes).then_some(leanest)
+    }
+
+    /// Returns the msgs/op of the best configuration if it sent as many messages for only [`OPERATIONS_ON_A_MAC`], as
+    /// a node that sends on a timer does. Returns `None` unless that misses the limit.
+    pub fn miss_on_a_mac(&self) -> Option<f64> {
+        let Choice::Best(best) = self.choice() else { return None };
+        let on_a_mac = |run: &&RunRecord| {
+            let is_as_published = Conditions::of(run.settings()) == Conditions::Challenge
+                && run.settings().time_limit == Settings::default().time_limit;
+            let operations = run.metrics()?.operations.known().filter(|_| is_as_published)?;
+            Some(MetricDef::MSGS_PER_OP.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
+        };
+        let msgs_per_op = Spread::of(best.runs.iter().filter_map(on_a_mac))?.median;
+        (msgs_per_op >= self.limits().msgs_per_op?).then_some(msgs_per_op)
+    }
+
     /// Returns whether the best configuration has the highest of several x of its series.
     pub fn is_at_edge(&self) -> bool {
         let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else { return false };
@@ -165,8 +204,8 @@ impl<'a> Decision<'a> {
 
     /// Says why `candidate` is undecided.
     pub fn obstacle(&self, Candidate { runs, .. }: &Candidate<'_>) -> Obstacle {
-        let is_missing = |metric: &Metric| runs.iter().any(|run| run.is_ok() && metric.of(run).is_none());
-        match self.limits().bounds().into_iter().map(|(metric, _)| metric).find(is_missing) {
+        let is_missing = |metric: &&MetricDef| runs.iter().any(|run| run.is_ok() && metric.of(run).is_none());
+        match self.limits().all_bounds().into_iter().map(|(metric, _)| metric).find(is_missing) {
             Some(metric) => Obstacle::Missing(metric),
             None if runs.len() < 2 || !runs.iter().all(|run| run.is_result() && is_evidence(run)) => {
                 Obstacle::TooFewRuns

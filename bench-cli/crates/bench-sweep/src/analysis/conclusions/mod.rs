@@ -18,7 +18,7 @@ mod tests;
 use std::cell::OnceCell;
 
 pub use self::curve::{Curve, Fits, Row};
-pub use self::decision::{Candidate, Choice, Decision, Obstacle};
+pub use self::decision::{Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
 pub use self::scenario::Scenario;
 use super::effects::Effects;
 use super::pareto::{self, Standing};

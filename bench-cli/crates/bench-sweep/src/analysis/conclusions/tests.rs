@@ -70,7 +70,7 @@ fn without(column: &str, records: &[RunRecord]) -> Vec<RunRecord> {
 fn a_missing_latency_is_not_fitted_and_never_passes() {
     let records = without("stable_max_ms", &swept(&[25], &[50, 200, 300]));
     let conclusions = conclude(&records, View::new(&LIMITS));
-    assert_eq!(choices(&conclusions), [format!("3d: {:?}", Obstacle::Missing(Metric::Max))]);
+    assert_eq!(choices(&conclusions), [format!("3d: {:?}", Obstacle::Missing(Metric::Max.def()))]);
     let curve = &conclusions.curves()[0];
     assert!(curve.fit(Quantile::Max).is_err() && curve.fit(Quantile::P50).is_ok());
     assert!(records.iter().all(|record| MetricDef::MAX.of(record).is_none()));

@@ -201,7 +201,10 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
 pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
     let (mut found, unread) = distribution::read_for(folder, records);
     for record in records.iter_mut().filter(|record| record.is_ok()) {
-        distribution::Distribution::attach(&mut record.measured.distribution, found.remove(&record.run.identity()));
+        distribution::Distribution::attach(
+            &mut record.measured.distribution,
+            found.remove(&record.run.identity()),
+        );
     }
     unread
 }

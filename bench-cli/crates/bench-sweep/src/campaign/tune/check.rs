@@ -7,7 +7,7 @@ use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict};
-use crate::analysis::{Advice, Metric, Series, Warning};
+use crate::analysis::{Advice, MetricDef, Series, Warning};
 use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, SweepSpec};
@@ -96,11 +96,11 @@ impl Tuner<'_> {
     /// failed.
     fn missed_by(&self, records: &[RunRecord]) -> f64 {
         let over = |record: &RunRecord| {
-            let ratio = |(metric, limit): (Metric, f64)| {
+            let ratio = |(metric, limit): (&MetricDef, f64)| {
                 metric.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
             };
             let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
-            self.spec.limits.bounds().into_iter().map(ratio).fold(failed, f64::max)
+            self.spec.limits.all_bounds().into_iter().map(ratio).fold(failed, f64::max)
         };
         records.iter().filter(|record| record.is_result()).map(over).fold(0.0, f64::max)
     }

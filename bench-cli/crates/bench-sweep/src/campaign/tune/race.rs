@@ -35,7 +35,7 @@ use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::{Assessed, Verdict};
-use crate::analysis::{Advice, Metric, Series};
+use crate::analysis::{Advice, Metric, MetricDef, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 use crate::stats::groups::Groups;
@@ -190,6 +190,14 @@ impl Race {
     /// Returns a candidate's mean value of the metric to minimise, or infinity if there is no measurement.
     fn score(&self, index: usize) -> f64 {
         self.mean(index).unwrap_or(f64::INFINITY)
+    }
+
+    /// Returns the ratio of a candidate's median bytes to their limit, or 0 if they have none.
+    fn bytes_load(&self, index: usize) -> f64 {
+        let Some(limit) = self.limits.bytes_per_op() else { return 0.0 };
+        MetricDef::BYTES_PER_OP
+            .spread(self.evidence(index))
+            .map_or(f64::INFINITY, |bytes| bytes.median / limit)
     }
 
     /// Returns whether a candidate can no longer meet the limits reliably.

@@ -94,7 +94,11 @@ impl RunFiles {
 
     /// Returns the routes, the lateness and the traffic that the runner stored.
     pub(super) fn stored_figures(&self) -> MessageFigures {
-        MessageFigures { routes: routes::read(&self.store), timer_p99: self.timer_p99(), traffic: self.traffic() }
+        MessageFigures {
+            routes: routes::read(&self.store),
+            timer_p99: self.timer_p99(),
+            traffic: self.traffic(),
+        }
     }
 
     /// Computes the routes, the lateness and the traffic from Maelstrom's journal.

@@ -97,6 +97,22 @@ mod tests {
     }
 
     #[test]
+    fn traffic_is_that_of_the_journal_even_if_messages_are_lost() {
+        let mut settings =
+            Settings { node_count: 12, time_limit: Duration::from_secs(2), ..Settings::default() };
+        settings.message_faults.loss = 0.1;
+        for strategy in StrategyKind::ALL {
+            let config = config(strategy, 100);
+            let mut simulation = Simulation::new(&settings, config, 1).with_journal();
+            simulation.run_to_end().unwrap();
+            let traffic = simulation.traffic();
+            let SimulatedRun { journal, history, counts, .. } = simulation.finish(&settings);
+            assert_eq!(journal.unwrap().traffic(history.nodes()), traffic, "{strategy:?}");
+            assert_eq!(traffic.messages, counts.servers.sent);
+        }
+    }
+
+    #[test]
     fn every_strategy_passes_the_challenge_run_and_becomes_idle() {
         for strategy in StrategyKind::ALL {
             let settings = Settings::default();

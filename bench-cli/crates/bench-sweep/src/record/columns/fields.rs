@@ -55,7 +55,9 @@ macro_rules! load {
             $unit,
             |record| record.$field().cell(),
             |record, text| {
-                optional(text, |value| Distribution::load_mut(&mut record.measured.distribution).$field = value)
+                optional(text, |value| {
+                    Distribution::load_mut(&mut record.measured.distribution).$field = value
+                })
             },
         )
     };

@@ -86,7 +86,7 @@ impl Race {
             let Some(predicted) = assessed.predicted(metric) else { return f64::INFINITY };
             predicted.mean * (1.0 + deviations * self.noise_near(metric, predicted.mean)) / limit
         };
-        self.limits.bounds().into_iter().map(ratio).fold(0.0, f64::max)
+        self.limits.bounds().into_iter().map(ratio).fold(self.bytes_load(index), f64::max)
     }
 
     /// Adds the current safety margin to each of the candidate's metrics, divides by that metric's limit, and

@@ -103,7 +103,7 @@ impl Race {
         let ratio = |(metric, limit): (Metric, f64)| {
             assessed.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
         };
-        self.limits.bounds().into_iter().map(ratio).fold(0.0, f64::max)
+        self.limits.bounds().into_iter().map(ratio).fold(self.bytes_load(index), f64::max)
     }
 
     pub(super) fn new_points(&self, points: Vec<Configuration>) -> Vec<Configuration> {
