@@ -21,7 +21,7 @@ fn the_bundled_node_has_the_same_size_in_process_and_as_a_process() {
     let (in_process, share) = measure(&place, "--engine simulated --strategy hub");
     let (as_process, _) = measure(&place, "--engine embedded --strategy hub");
     // The runs differ in their timing, and so in the size of their batches.
-    assert!((in_process / as_process - 1.0).abs() < 0.1, "{in_process} and {as_process}");
+    assert!((in_process / as_process - 1.0).abs() < 0.05, "{in_process} and {as_process}");
     assert_eq!(share, 1.0);
     assert!(measure(&place, "--engine simulated --strategy direct").1 < 0.6);
 }

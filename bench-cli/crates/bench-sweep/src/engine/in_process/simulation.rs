@@ -26,6 +26,10 @@ use super::processes::{Inbound, Processes};
 use crate::record;
 use crate::record::{Metrics, StableLatencies};
 
+/// The Unix time at which a run begins. A real node takes its incarnation from the wall clock, and sends it in every
+/// message, so the number of its digits counts towards the bytes.
+const EPOCH_MS: u64 = 1_700_000_000_000;
+
 /// A finished and checked simulation.
 #[derive(Debug)]
 pub struct SimulatedRun {
@@ -319,15 +323,11 @@ impl Simulation {
         let mut node = Node::new(self.config, self.now, seed);
         let is_first = matches!(self.run.phase(), RunPhase::Init(_));
         let log = self.logs.as_ref().map(|logs| logs[id.index()].clone());
-        if !is_first || log.is_some() {
-            node.recover(Recovery {
-                // The incarnation is zero at the first launch. After a restart, it is derived from the
-                // current time in milliseconds, imitating a real node's wall clock.
-                incarnation: Incarnation(if is_first { 0 } else { 1 + self.now.as_nanos() / 1_000_000 }),
-                start: if is_first { Start::First } else { Start::Restarted },
-                log,
-            });
-        }
+        node.recover(Recovery {
+            incarnation: Incarnation(EPOCH_MS + u64::from(!is_first) + self.now.as_nanos() / 1_000_000),
+            start: if is_first { Start::First } else { Start::Restarted },
+            log,
+        });
         self.processes.start(id, node);
         self.run.handle_started(self.now, id);
         self.processes.sleep(self.now, id, None);
