@@ -245,7 +245,7 @@ pub(super) fn report(
             reminder = Some(verdicts).filter(|verdicts| has_scrolled && !verdicts.is_empty());
         }
         DifferencesFormat::Json => {
-            let sizes: Vec<_> = sizes.iter().map(|changes| bytes::json(changes, limits_bytes)).collect();
+            let sizes: Vec<_> = reported().map(|index| bytes::json(&sizes[index], limits_bytes)).collect();
             out!("{}", overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?)
         }
         DifferencesFormat::Markdown => {

@@ -9,7 +9,7 @@ use crate::record::RunRecord;
 use crate::spec::{Names, Parameter};
 
 /// The metrics by which a configuration is cheapest.
-pub const COSTS: &[&MetricDef] = &[MetricDef::MSGS_PER_OP];
+pub const COSTS: &[&MetricDef] = &[MetricDef::MSGS_PER_OP, MetricDef::BYTES_PER_OP];
 
 /// One of several sweeps.
 #[derive(Clone, Copy, Debug)]
