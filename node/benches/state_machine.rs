@@ -63,7 +63,7 @@ fn batch(seq: u64) -> String {
     let values: Vec<String> = (seq..seq + BATCH).map(|value| value.to_string()).collect();
     let values = values.join(",");
     format!(
-        r#"{{"src":"n0","dest":"n1","body":{{"type":"batch","header":{{"seq":{seq}}},"values":[{values}]}}}}"#
+        r#"{{"src":"n0","dest":"n1","body":{{"type":"batch","seq":[{seq},0,0,0,null],"values":[{values}]}}}}"#
     )
 }
 

@@ -141,22 +141,17 @@ pub enum PeerMessage {
 }
 
 /// A message on a link: the link's header, values, and the fields of the strategies `hub` and `auto`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LinkMessage {
     /// Sequence number and acknowledgements.
     pub header: Header,
     /// The values. The first has sequence number `header.seq`.
-    #[serde(skip_serializing_if = "is_default")]
     pub values: Batch,
     /// Whether the sender timed this batch to reach the hub just before the hub's next periodic send.
-    #[serde(skip_serializing_if = "is_default")]
     pub aimed: bool,
     /// Whether the sender cannot reach the hub, and so needs other nodes to send it their values directly.
-    #[serde(skip_serializing_if = "is_default")]
     pub hub_unreachable: bool,
     /// The hub's flush schedule or the cluster's plan, if there is one to announce.
-    #[serde(skip_serializing_if = "is_default")]
     pub announcement: Option<Box<Announcement>>,
 }
 
@@ -175,6 +170,7 @@ impl LinkMessage {
 pub struct Announcement {
     /// The time from sending this message until the hub's next flush. Set only by a hub that flushes
     /// periodically.
+    #[serde(skip_serializing_if = "is_default")]
     pub next_flush: Option<Duration>,
     /// The plan of an `auto` cluster, once it has been chosen.
     pub plan: Option<Plan>,

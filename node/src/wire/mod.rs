@@ -2,15 +2,17 @@
 //!
 //! ```text
 //! {"src":"c1","dest":"n1","body":{"type":"broadcast","msg_id":1,"message":1000}}
-//! {"src":"n1","dest":"n0","body":{"type":"batch","header":{"seq":12,"ack":40},"values":[7,8]}}
+//! {"src":"n1","dest":"n0","body":{"type":"batch","seq":[12,40,1764230000123,-3,10500],"values":[7,8]}}
 //! ```
 //!
 //! [`Wire::parse`] turns a line into a typed [`Incoming`], [`Wire::encode`] a [`Transmit`] into a line. Both
 //! know the nodes' names from the `init` request that [`Wire::parse`] saw.
 //!
 //! Nodes use three types of message among themselves. `broadcast_internal` and `broadcast_internal_ok` are
-//! those of the `tree` strategy, named as in the tutorial. `batch` is a [`LinkMessage`], without the fields
-//! that have their default.
+//! those of the `tree` strategy, named as in the tutorial. `batch` is a [`LinkMessage`], in the short form that
+//! the private module `batch` describes.
+
+mod batch;
 
 use std::borrow::Cow;
 
@@ -271,6 +273,7 @@ mod tests {
             r#"{"src":"c1","body":{"type":"broadcast","message":1,"msg_id":"x"}}"#,
             r#"{"src":"c1","body":{"type":"x","msg_id":1,"in_reply_to":1}}"#,
             r#"{"src":"n0","body":{"type":"batch","header":{"seq":-1}}}"#,
+            r#"{"src":"n0","body":{"type":"batch","seq":[1,2]}}"#,
             r#"{"src":"n0","body":{"type":"batch","values":[1,}}"#,
             r#"{"src":"n0","body":{"type":"broadcast_internal","messages":[1]}}"#,
         ] {
