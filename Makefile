@@ -69,7 +69,7 @@ reference: build ## Sweep all strategies, embedded and simulated, into results/r
 	$(BENCH) sweep --out results/reference --force $(REFERENCE_FLAGS)
 	$(BENCH) sweep --out results/reference-simulated --force $(SIMULATED_FLAGS)
 
-# 20 runs of each configuration in the README's table.
+# 20 runs of each configuration of the bundled node in the README.
 RECORD_FLAGS ?= --engine embedded --strategy hub,direct --batch-timeout 0,485,1740 --repetitions 20 --seed 1 --jobs 10
 
 .PHONY: records

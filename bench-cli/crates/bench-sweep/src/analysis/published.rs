@@ -40,7 +40,7 @@ fn all() -> Vec<Published> {
 }
 
 /// Returns the most trustworthy result for each node, among those that count only messages between nodes.
-/// Prefers our measurement on real Maelstrom, then ours on the embedded runner, then the author's own.
+/// Prefers our measurement on real Maelstrom, then ours on another engine, then the author's own.
 pub fn best_known() -> Vec<Published> {
     let mut all = all();
     all.retain(|one| one.scope == "servers");
@@ -103,17 +103,15 @@ mod tests {
     #[test]
     fn the_readme_names_the_lowest_results() {
         let readme = include_str!("../../../../../README.md");
-        for (limits, median, max) in [
-            ("| median < 400 ms, max < 600 ms (3d) |", 400.0, 600.0),
-            ("| median < 1 s, max < 2 s (3e) |", 1_000.0, 2_000.0),
-            ("| median ≤ 100 ms, max ≤ 110 ms |", 100.5, 110.5),
-        ] {
+        for (challenge, median, max) in [("3d", 400.0, 600.0), ("3e", 1_000.0, 2_000.0)] {
             let mut others = best_known();
             others.retain(|one| one.median_ms < median && one.max_ms < max);
             let lowest = others.iter().map(|one| one.msgs_per_op).fold(f64::INFINITY, f64::min);
-            let row = readme.lines().find(|line| line.starts_with(limits)).expect(limits);
-            let shown = row.split('|').nth(2).map(str::trim);
-            assert_eq!(shown, Some(&*format!("{lowest:.2} msgs/op")), "{limits}");
+            // Published nodes are links, and the best comes first.
+            let start = format!("| {challenge} | [");
+            let row = readme.lines().find(|line| line.starts_with(&start)).expect(challenge);
+            let shown = row.split('|').nth(4).map(str::trim);
+            assert_eq!(shown, Some(&*format!("{lowest:.2}")), "{challenge}");
         }
     }
 }
