@@ -129,7 +129,7 @@ fn charts(curves: &[SweepCurve<'_>], metrics: &[&MetricDef]) -> Vec<(String, Axi
     let points = |index: usize| curves.iter().flat_map(move |curve| &curve.charts[index]).map(|run| run.at);
     let first = curves[0].series;
     let x = Axis::of_parameter((0..metrics.len()).flat_map(points).map(|at| at.0)).titled(first.axis_title());
-    let is_latency = |index: &usize| LATENCIES.iter().any(|latency| latency.label == metrics[*index].label);
+    let is_latency = |index: &usize| LATENCIES.contains(&metrics[*index]);
     let latencies = Axis::spanning((0..metrics.len()).filter(is_latency).flat_map(points).map(|at| at.1));
     let name = Series::latency_name(std::slice::from_ref(first));
     let chart = |(index, metric): (usize, &&MetricDef)| match is_latency(&index) {
@@ -137,8 +137,7 @@ fn charts(curves: &[SweepCurve<'_>], metrics: &[&MetricDef]) -> Vec<(String, Axi
             (format!("{} {name}", metric.label), x.clone(), latencies.clone().titled(format!("{name} (ms)")))
         }
         false => {
-            let title =
-                if metric.label == MetricDef::MSGS_PER_OP.label { axes::MESSAGES } else { metric.noun };
+            let title = super::messages::axis_title(metric);
             (metric.label.to_owned(), x.clone(), Axis::spanning(points(index).map(|at| at.1)).titled(title))
         }
     };

@@ -214,7 +214,7 @@ mod tests {
 
     use super::*;
     use crate::analysis::conclusions::Choice;
-    use crate::examples::{example, of_program, with_max, with_nodes};
+    use crate::examples::{example, of_program, with_bytes, with_max, with_nodes};
     use crate::spec::Limits;
 
     fn parts<'a>(a: &'a [RunRecord], b: &'a [RunRecord]) -> [Part<'a>; 2] {
@@ -246,6 +246,19 @@ mod tests {
         assert_eq!(axes(&combined), ["hub (a) by batch_timeout", "gossip (b) by period"]);
         assert_eq!(best(&combined), ["a: hub at 50 ms", "b: gossip at period 200 ms"]);
         assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "b");
+    }
+
+    #[test]
+    fn messages_and_bytes_have_winners_of_their_own() {
+        let run = |timeout, msgs, bytes| {
+            with_bytes(timeout, 1, bytes).with(|record| record.metrics_mut().msgs_per_op = Some(msgs))
+        };
+        let (a, b) = ([run(50, 3.0, 800.0), run(400, 1.0, 900.0)], [run(50, 2.0, 100.0)]);
+        let combined = Combined::new(&parts(&a, &b), View::new(&[]));
+        assert_eq!(best(&combined), ["a: hub at 400 ms", "a: hub at 50 ms", "b: hub at 50 ms"]);
+        let ranking = combined.rankings().remove(0);
+        let winners: Vec<_> = COSTS.iter().map(|cost| ranking.winner(cost).unwrap().sweep).collect();
+        assert_eq!(winners, ["a", "b"]);
     }
 
     #[test]
