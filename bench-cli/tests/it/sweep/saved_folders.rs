@@ -79,7 +79,8 @@ fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
     let before = records(&place.path("out"));
     assert_eq!(before.len(), 8);
     assert!(done(&bench(place.0.path(), "compare out out/sweep.csv --all")).contains("hub"));
-    assert!(done(&bench(place.0.path(), "plot out")).contains("latency-distribution"));
+    done(&bench(place.0.path(), "plot out"));
+    assert!(place.path("out/latency-distribution.svg").exists());
     let confirm = "confirm out --max-latency 5s --repetitions 1 --engine simulated";
     assert!(done(&bench(place.0.path(), confirm)).contains("confirmed"));
     let resumed = bench_cli()
