@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 
 use crate::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
+use crate::wire::breach::Breach;
 use crate::wire::protocol_error::ProtocolError;
 
 /// How many of the last lines of each stream are kept, as in Maelstrom.
@@ -25,6 +26,8 @@ pub struct OutputTail {
     pub stderr: String,
     /// The protocol error after which stdout was no longer read, if there was one.
     pub(crate) refused: Option<ProtocolError>,
+    /// The breach of the protocol by which a reply during set-up was lost.
+    pub(crate) breach: Option<Box<Breach>>,
     /// The thread dump that an unresponsive node printed when it was sent SIGQUIT.
     pub(crate) thread_dump: Vec<String>,
     /// Where the threads of an unresponsive native program wait.
@@ -57,6 +60,9 @@ impl OutputTail {
         if let Some(line) = &self.refused {
             return Some(line.what());
         }
+        if let Some(breach) = &self.breach {
+            return Some(breach.what());
+        }
         if !self.unfinished.is_empty() {
             let line: String = self.unfinished.chars().take(MAX_QUOTED_CHARS).collect();
             return Some(format!("wrote a message without a newline at its end: {line}"));
@@ -71,7 +77,11 @@ impl OutputTail {
     /// Returns advice on the node's protocol error or unfinished line, if there was one.
     pub fn remedy(&self) -> Option<&'static str> {
         let unfinished = (!self.unfinished.is_empty()).then_some("End each message with a newline.");
-        self.refused.as_ref().map(ProtocolError::advice).or(unfinished)
+        self.refused
+            .as_ref()
+            .map(ProtocolError::advice)
+            .or(self.breach.as_deref().map(Breach::advice))
+            .or(unfinished)
     }
 
     /// Returns the message and source location of the last error that the node's runtime printed on stderr.

@@ -155,7 +155,17 @@ pub(super) fn check(
         None => anomaly,
     };
     let anomalies: Vec<_> = report.workload.stories.iter().cloned().map(advised).collect();
-    let mut counterexamples = anomalies.clone();
+    let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
+    let findings = Findings::read(&run.folder).filter(|_| is_as_run).unwrap_or_else(|| {
+        let mut findings = Findings::from_history(history, &settings, &report, &anomalies, journal);
+        findings.add_stored(&run.folder, history, journal);
+        findings
+    });
+    let is_breach = |finding: &&Finding| finding.cause == Cause::StrayLine;
+    let breaches: Vec<String> = findings.iter().filter(is_breach).filter_map(paragraph).collect();
+    breaches.iter().for_each(|breach| errln!("\n{breach}"));
+    let mut counterexamples: Vec<_> =
+        anomalies.into_iter().map(|anomaly| findings.advised(anomaly)).collect();
     if counterexamples.is_empty() {
         counterexamples = checker::never_successful(history, &report.stats);
     }
@@ -170,20 +180,14 @@ pub(super) fn check(
     if report.stats.invocations == 0 {
         errln!("\nNote: this history has no operations, so nothing was checked.");
     }
-    let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
-    let findings = Findings::read(&run.folder).filter(|_| is_as_run).unwrap_or_else(|| {
-        let mut findings = Findings::from_history(history, &settings, &report, &anomalies, journal);
-        findings.add_logs(&run.folder, history);
-        findings
-    });
     // Without their logs, it is unknown how many nodes there were.
     let evidence = Evidence::completed(findings, report.validity(), history)
         .under(Circumstance::UnknownNodes, history.nodes().is_empty());
     let judgement = judge(&evidence, Policy::TEST);
-    let problems = judgement.findings().iter().filter_map(paragraph).collect::<Vec<_>>().join("\n\n");
-    if !problems.is_empty() {
-        errln!("\n{problems}");
-    }
+    let others = judgement.findings().iter().filter(|finding| !is_breach(finding));
+    let others: Vec<String> = others.filter_map(paragraph).collect();
+    others.iter().for_each(|problem| errln!("\n{problem}"));
+    let problems = [breaches, others].concat().join("\n\n");
     if let Some(followed) = &followed {
         errln!("\n{}", followed.as_ref().map_or_else(|why| routes::unknown(why), Routes::describe));
     }

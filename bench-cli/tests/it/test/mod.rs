@@ -1,6 +1,8 @@
 //! `bench-cli test`. Tests of `--real-time` that measure time are in `real_time::test`.
 
 mod attempts;
+#[cfg(simulated)]
+mod breaches;
 mod containment;
 #[cfg(simulated)]
 mod explanations;

@@ -21,7 +21,7 @@ use crate::output_tail::OutputTail;
 use crate::stack_trace;
 
 /// A node that does not answer. Each operation is identified by the index of its completion in the history.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Silence {
     pub(crate) node: NodeId,
     /// The types of the unanswered requests. Empty if the node answers nothing.

@@ -70,7 +70,7 @@ fn checked(history: &History) -> u64 {
 }
 
 /// Returns whether an operation has succeeded, or has failed for a reason that says what a key holds.
-fn is_answer(op: &Op) -> bool {
+pub(crate) fn is_answer(op: &Op) -> bool {
     const ABOUT_STATE: [&str; 2] = ["key-does-not-exist", "precondition-failed"];
     op.kind == OpType::Ok
         || op.failure.as_ref().is_some_and(|failure| ABOUT_STATE.iter().any(|name| failure.is_error(name)))

@@ -51,7 +51,8 @@ pub enum Cause {
     ReportedError,
     /// An entry of the plan never took effect.
     IdleEntry,
-    /// The node wrote a line that is not a deliverable message, so that nothing more was read from it.
+    /// The node broke the protocol: it wrote a line that is not one deliverable message, or a reply that is malformed or
+    /// matches no request. This is listed right after wrong values.
     StrayLine,
     /// The node answered a client that had left, so that nothing more was read from it.
     LateReply,

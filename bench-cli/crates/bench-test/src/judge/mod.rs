@@ -4,9 +4,11 @@
 //! Evidence ─► judge(policy) ─► Pass | Fail | Undecided
 //! ```
 //!
-//! `history` finds what the clients saw, `shortfall` why they made few operations, and `nodes` what the nodes' output
-//! shows. `doubts` has the table of what may explain a finding, and `policy` that of what fails which command.
+//! `history` finds what the clients saw, `shortfall` why they made few operations, `nodes` what the nodes' output
+//! shows, and `breaches` which of their messages were of no use. `doubts` has the table of what may explain a finding, and
+//! `policy` that of what fails which command.
 
+mod breaches;
 mod doubts;
 mod evidence;
 mod finding;
@@ -24,6 +26,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::doubts::{Circumstance, Weight};
 pub use self::evidence::Evidence;
+pub(crate) use self::evidence::is_answer;
 pub use self::finding::{Cause, Class, Finding};
 pub use self::judgement::{Answer, Checked, Judgement, judge};
 pub use self::policy::Policy;
@@ -51,9 +54,11 @@ impl Extend<Finding> for Findings {
         self.0.extend(findings);
         // The sort is stable, since a checker lists its anomalies with causes first, too.
         self.0.sort_by_key(|finding| match &finding.cause {
-            Cause::WrongValue(_) => Cause::WrongValue(String::new()),
-            Cause::Omission(_) => Cause::Omission(String::new()),
-            cause => cause.clone(),
+            Cause::WrongValue(_) => (Cause::WrongValue(String::new()), false),
+            // A breach of the protocol explains silences and omissions, but no wrong value.
+            Cause::StrayLine => (Cause::WrongValue(String::new()), true),
+            Cause::Omission(_) => (Cause::Omission(String::new()), false),
+            cause => (cause.clone(), false),
         });
     }
 }

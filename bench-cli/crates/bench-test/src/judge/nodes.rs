@@ -5,12 +5,13 @@ use std::mem::discriminant;
 use std::path::Path;
 
 use bench_harness::checker::counterexample::list;
-use bench_harness::history::History;
+use bench_harness::history::{History, Op};
 
 use super::{Cause, Finding, Findings};
 use crate::explain::silence::{self, Silence};
 use crate::output_tail::OutputTail;
 use crate::stack_trace::ErrorReport;
+use crate::store::journal::Journal;
 use crate::store::{maelstrom_log, node_logs};
 use crate::wire::protocol_error::ProtocolError;
 
@@ -65,7 +66,7 @@ impl Findings {
     }
 
     /// Adds the nodes that do not answer, with the `stacks` of their threads.
-    pub(crate) fn add_silences(&mut self, history: &History, silences: &[Silence], stacks: &str) {
+    pub(super) fn add_silences(&mut self, history: &History, silences: &[Silence], stacks: &str) {
         let Some(mut counterexample) = silence::counterexample(history, silences) else { return };
         let has_stopped = silences.iter().any(Silence::has_answered);
         // A handler that died, or output that is not read, explains the silence better than a lock does.
@@ -82,11 +83,19 @@ impl Findings {
 
     /// Adds what the logs and the history show of a run whose nodes are gone, such as a run of Maelstrom.
     pub fn add_logs(&mut self, directory: &Path, history: &History) {
+        self.add_stored(directory, history, None);
+    }
+
+    /// Like [`Findings::add_logs`], and adds what the run's `journal` shows.
+    #[doc(hidden)]
+    pub fn add_stored(&mut self, directory: &Path, history: &History, journal: Option<&Journal>) {
         let nodes: Vec<_> =
             node_logs::read(directory).map(|(name, log)| (name, OutputTail::from_stderr(&log))).collect();
         self.add_output(&nodes, &maelstrom_log::refusals(directory, history));
         self.add_data_race(directory);
-        self.add_silences(history, &silence::silenced(history), "");
+        let journal = journal.filter(|_| history.events().iter().any(Op::is_time_out));
+        let breaches = journal.map(Journal::unmatched_replies).unwrap_or_default();
+        self.add_replies(history, &breaches, &silence::silenced(history), "");
     }
 }
 

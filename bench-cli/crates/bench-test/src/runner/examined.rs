@@ -36,8 +36,14 @@ impl Examined {
         let report = verdict::check(history, &spec.settings);
         let nodes: Vec<(String, OutputTail)> =
             spec.names.iter().cloned().zip(stats.output_tails.clone()).collect();
+        let mut findings = Findings::default();
+        findings.add_output(&nodes, refused);
+        findings.add_data_race(directory);
+        let stacks = silence::stacks(&nodes);
+        findings.add_replies(history, &stats.breaches, &stats.silences, &stacks);
+
         let advised = |anomaly: Counterexample| match (refused, anomaly.claim()) {
-            ([], _) => early_end::explain(history, &stats.journal, anomaly),
+            ([], _) => findings.advised(early_end::explain(history, &stats.journal, anomaly)),
             (_, Claim::Omission) => Counterexample {
                 advice: "This may follow from the messages that were not read.".to_owned(),
                 ..anomaly
@@ -45,13 +51,9 @@ impl Examined {
             _ => anomaly,
         };
         let mut counterexamples: Vec<_> = report.workload.stories.iter().cloned().map(advised).collect();
-
-        let mut findings =
+        let of_history =
             Findings::from_history(history, &spec.settings, &report, &counterexamples, Some(&stats.journal));
-        findings.add_output(&nodes, refused);
-        findings.add_data_race(directory);
-        let stacks = silence::stacks(&nodes);
-        findings.add_silences(history, &stats.silences, &stacks);
+        findings.extend(of_history.iter().cloned());
         findings.extend(of_runner(spec, control, stats, &report));
 
         let mut causes = findings.output_paragraphs();

@@ -136,9 +136,15 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Pr
         ..Settings::default()
     };
     start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, testbed| {
-        let history = driver::drive_main_phase(spec, store, log, testbed)?;
+        let (history, breaches) = driver::drive_main_phase(spec, store, log, testbed)?;
         if let Some((_, line)) = log.refused().first() {
             return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
+        }
+        if let Some((_, breach)) = breaches.first() {
+            return Ok(vec![ProbeFault {
+                what: format!("it {}", breach.what()),
+                remedy: Some(breach.advice()),
+            }]);
         }
         Ok(unanswered(&history).into_iter().map(|what| ProbeFault { what, remedy: None }).collect())
     })?

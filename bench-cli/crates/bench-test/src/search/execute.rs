@@ -6,6 +6,7 @@ use simtime::Coverage;
 
 use super::FailedTrial;
 use super::candidate::Candidate;
+use super::exercised::Exercised;
 use super::explorer::Session;
 use super::failure::{self, Failure};
 use super::knowledge::Observation;
@@ -31,6 +32,7 @@ pub(super) struct Checked {
     pub(super) run: Option<ScratchRun>,
     /// `None` while shrinking, and for a run without results.
     pub(super) observation: Option<Observation>,
+    pub(super) exercised: Exercised,
     /// How many runs this one counts as, by its messages.
     weight: u64,
     /// The same run with its [probes](Candidate::probes).
@@ -142,6 +144,7 @@ impl Session<'_> {
             .ok()
             .filter(|_| is_searching)
             .map(|result| Observation::new(candidate, result));
+        let exercised = run.history().map(Exercised::from_history).unwrap_or_default();
         // Without results and without a word about the node, it is the runner that has failed.
         let is_about_node = failure.is_some() || judgement.lead().is_some_and(|lead| lead.doubt.is_some());
         let run = match run.result {
@@ -152,6 +155,15 @@ impl Session<'_> {
                 ScratchRun { case: TestCase { strict, plan: candidate.plan.clone(), ..case }, run, folder }
             }),
         };
-        Ok(Checked { candidate: candidate.clone(), judgement, failure, run, observation, weight, follow_up })
+        Ok(Checked {
+            candidate: candidate.clone(),
+            judgement,
+            failure,
+            run,
+            observation,
+            exercised,
+            weight,
+            follow_up,
+        })
     }
 }

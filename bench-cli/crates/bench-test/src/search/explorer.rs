@@ -164,6 +164,7 @@ impl Explorer {
             let outcome = session.first_failing(candidates, None, &mut |checked| {
                 drawn += u64::from(!checked.candidate.is_follow_up);
                 knowledge.add(&checked.candidate, checked.observation.as_ref());
+                ledger.exercised.add(&checked.exercised);
                 ledger.add(&checked.judgement, &mut checked.run);
                 watch(Progress::Stage(SearchStage::Search));
                 if let Some(run) = checked.run.take_if(|_| checked.failure.is_some()) {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 
+use super::exercised::Exercised;
 use crate::judge::{Answer, Class, Finding, Judgement, Weight};
 use crate::program::folder::TemporaryFolder;
 use crate::runner::ExecutedRun;
@@ -62,6 +63,7 @@ pub struct Ledger {
     pub doubted: Tally,
     /// Runs in which the node may be at fault, or could not be tested as it was asked.
     pub unresolved: Tally,
+    pub(super) exercised: Exercised,
     /// Whether any run has checked something and passed, wholly or in part.
     has_pass: bool,
     has_failure: bool,
@@ -130,7 +132,7 @@ impl Ledger {
                 self.doubted.runs,
                 count(self.runs() as usize, "run")
             )),
-            () => SearchAnswer::Pass,
+            () => self.exercised.gap().map_or(SearchAnswer::Pass, SearchAnswer::Undecided),
         }
     }
 }

@@ -13,6 +13,7 @@ mod candidate;
 mod coverage;
 mod draw;
 mod execute;
+mod exercised;
 mod explorer;
 mod failure;
 mod focus;

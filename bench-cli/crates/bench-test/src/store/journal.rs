@@ -13,6 +13,8 @@ use node::Time;
 use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
+use crate::wire::breach::{self, Breach};
+
 /// The estimated memory overhead of a stored message or line, in bytes.
 pub const OVERHEAD: usize = 128;
 
@@ -170,6 +172,11 @@ impl Journal {
     /// Returns the messages between clients and nodes, and the lost replies of services, in the order sent.
     pub fn others(&self) -> &[Message<Address>] {
         &self.others
+    }
+
+    /// Returns the first reply of each node that its client could not match to a request.
+    pub(crate) fn unmatched_replies(&self) -> Vec<(NodeId, Breach)> {
+        breach::unmatched_replies(self.others.iter().map(|it| (it.src, it.dest, &*it.body)))
     }
 
     /// Adds up the recorded messages between `nodes`, and between them and services.

@@ -38,7 +38,7 @@ impl Recording {
         let report = verdict::check(history, settings);
         let mut findings =
             Findings::from_history(history, settings, &report, &report.workload.stories, journal);
-        findings.add_logs(store, history);
+        findings.add_stored(store, history, journal);
         findings
     }
 

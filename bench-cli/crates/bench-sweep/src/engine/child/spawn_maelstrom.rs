@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_test::config::DATA_VARIABLE;
+use bench_test::judge::Cause;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::process::orphans;
@@ -161,6 +162,8 @@ impl Engine {
         if self.backend(run) != Backend::Maelstrom
             || outcome.status() == Status::Ok
             || outcome.metrics().is_none()
+            // Replies that break the protocol are lost by the node.
+            || files.findings(&run.settings).has(&Cause::StrayLine)
         {
             return outcome;
         }

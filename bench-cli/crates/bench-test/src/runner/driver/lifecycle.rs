@@ -139,7 +139,11 @@ impl Driver<'_> {
         | SetupError::Unread { node, .. }
         | SetupError::Refused { node, .. }) = &error;
         let node = self.names.nodes().find(|&candidate| self.names.of(candidate) == node);
-        let tail = node.map(|node| self.nodes.output_tail(node)).unwrap_or_default();
+        let mut tail = node.map(|node| self.nodes.output_tail(node)).unwrap_or_default();
+        if let SetupError::Silent { .. } = error {
+            tail.breach =
+                self.breaches().into_iter().find(|(of, _)| Some(*of) == node).map(|(_, it)| Box::new(it));
+        }
         RunError::SetUp { error, tail: Box::new(tail) }
     }
 }

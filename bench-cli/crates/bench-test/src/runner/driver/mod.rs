@@ -50,6 +50,7 @@ use crate::signals::CaughtSignals;
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
+use crate::wire::breach::Breach;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
 
@@ -71,6 +72,7 @@ pub(super) struct DriverStats {
     pub(super) liveness: Liveness,
     /// The nodes that answered `init` twice in a row.
     pub(super) repeated_inits: BTreeSet<NodeId>,
+    pub(super) breaches: Vec<(NodeId, Breach)>,
 }
 
 /// Drives a whole run, and kills all nodes before returning.
@@ -100,6 +102,7 @@ pub(super) fn drive(
     driver.drain_stderr(driver.names.nodes());
     let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
     let (now, counts, traffic) = (driver.now(), driver.run.message_counts(), driver.run.traffic());
+    let breaches = driver.breaches();
     let (mut journal, lateness) = (std::mem::take(&mut driver.journal), std::mem::take(&mut driver.lateness));
     journal.complete(&mut driver.run, now, |Body(text)| text);
     let repeated_inits = std::mem::take(&mut driver.repeated_inits);
@@ -128,6 +131,7 @@ pub(super) fn drive(
         silences,
         liveness,
         repeated_inits,
+        breaches,
     })
 }
 
@@ -154,17 +158,18 @@ pub(super) fn initialise_first(
     })
 }
 
-/// Drives a run until recovery begins, and returns the history so far. Kills all nodes before returning.
+/// Drives a run until recovery begins, and returns the history and the breaches so far. Kills all nodes before returning.
 pub(super) fn drive_main_phase(
     spec: &TestConfig,
     store: &Store,
     log: &mut Log,
     testbed: &Testbed,
-) -> Result<History, RunError> {
+) -> Result<(History, Vec<(NodeId, Breach)>), RunError> {
     let mut driver = Driver::new(spec, store, log, testbed, None)?;
     let outcome = driver.run_until(|phase| matches!(phase, RunPhase::Recovery(_)));
     driver.kill_all();
-    outcome.map(|_| driver.run.into_history())
+    let breaches = driver.breaches();
+    outcome.map(|_| (driver.run.into_history(), breaches))
 }
 
 struct Driver<'a> {
@@ -202,6 +207,8 @@ struct Driver<'a> {
     /// When each node last answered `init`.
     initialised: Vec<Option<Time>>,
     repeated_inits: BTreeSet<NodeId>,
+    /// The first line of each node that has several messages.
+    shared_lines: Vec<(NodeId, Breach)>,
     /// How many events of the history have been logged.
     logged: usize,
 }
@@ -248,6 +255,7 @@ impl<'a> Driver<'a> {
             log,
             initialised: vec![None; count],
             repeated_inits: BTreeSet::new(),
+            shared_lines: Vec::new(),
             logged: 0,
         })
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::payload::Payload as _;
-use bench_harness::run::Undeliverable;
+use bench_harness::run::{RunPhase, Undeliverable};
 use node::Time;
 
 use super::Driver;
@@ -12,6 +12,7 @@ use crate::error::RunError;
 use crate::explain::failures::was_stopped;
 use crate::process::MAX_LINE_BYTES;
 use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
+use crate::wire::breach::Breach;
 use crate::wire::message;
 use crate::wire::protocol_error::{ProtocolError, shortened};
 
@@ -71,6 +72,14 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Returns the first breach of each kind by each node so far.
+    pub(super) fn breaches(&self) -> Vec<(NodeId, Breach)> {
+        let has_timeout =
+            self.run.unanswered().next().is_some() || matches!(self.run.phase(), RunPhase::Failed(_));
+        let unmatched = if has_timeout { self.journal.unmatched_replies() } else { Vec::new() };
+        [self.shared_lines.clone(), unmatched].concat()
+    }
+
     /// Parses a line of a node's stdout, and sends the message over the network.
     ///
     /// Returns a [`ProtocolError`] if the line is invalid or undeliverable. The caller then stops reading the
@@ -80,6 +89,11 @@ impl Driver<'_> {
             Ok(message) => message,
             Err(problem) => return Ok(Some(ProtocolError::because(line, &problem))),
         };
+        if let Some(breach) = Breach::in_line(line)
+            && self.shared_lines.iter().all(|(node, _)| *node != id)
+        {
+            self.shared_lines.push((id, breach));
+        }
         if self.log.verbosity.sends {
             self.log.line(&format!(":send {}", shortened(line)))?;
         }

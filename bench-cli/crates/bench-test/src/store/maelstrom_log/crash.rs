@@ -104,10 +104,11 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
     let refusals = if is_silent { refusals(directory, &History::default()) } else { Vec::new() };
     let refused =
         refusals.into_iter().find(|(name, refusal)| is_cause(refusal) && [name, UNNAMED].contains(&&**node));
+    let recording = Recording::read(directory).ok();
     if node == UNNAMED {
         let from_journal = || {
             let reply = (!is_silent).then_some("error");
-            Recording::read(directory).ok()?.node_that_replied(rpc, reply).map(str::to_owned)
+            recording.as_ref()?.node_that_replied(rpc, reply).map(str::to_owned)
         };
         match refused.as_ref().map(|(name, _)| name.clone()).or_else(from_journal) {
             Some(name) => *node = name,
@@ -116,11 +117,13 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
     }
     let log = fs::read(node_logs::path(directory, node)).unwrap_or_default();
     let refused = refused.map(|(_, refusal)| refusal);
+    let breach = recording.filter(|_| is_silent).and_then(|it| it.unmatched_reply(node)).map(Box::new);
     if refused.is_some() {
         error = SetupError::Unread { node: node.clone(), rpc };
     }
     // Maelstrom does not store stdout, so it must not count as empty.
-    let tail = Box::new(OutputTail { refused, stdout: "…".to_owned(), ..OutputTail::from_stderr(&log) });
+    let tail =
+        Box::new(OutputTail { refused, breach, stdout: "…".to_owned(), ..OutputTail::from_stderr(&log) });
     RunError::SetUp { error, tail }.brief()
 }
 

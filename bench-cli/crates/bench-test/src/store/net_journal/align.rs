@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use super::{Error, FOLDER, Recording};
 use crate::store::journal::{Journal, Message};
+use crate::wire::breach::{self, Breach};
 
 /// A later time, in nanoseconds, is damage, and would overflow the sums of the analyses. This is two years.
 const MAX_TIME: u64 = 1 << 56;
@@ -52,15 +53,29 @@ impl Recording {
         Some(&self.names[request.dest])
     }
 
-    pub(super) fn into_journal(self, history: &mut History) -> Result<Journal, Error> {
-        let damaged = || Error::Unknown(FOLDER.to_owned());
+    /// Returns the first reply of `node` that its client could not match to a request, also during set-up.
+    pub(in crate::store) fn unmatched_reply(&self, node: &str) -> Option<Breach> {
+        let (nodes, addresses) = self.addresses()?;
+        let messages = self.messages.iter().map(|it| (addresses[it.src], addresses[it.dest], &*it.body));
+        let mut breaches = breach::unmatched_replies(messages).into_iter();
+        breaches.find(|(of, _)| nodes[of.index()] == node).map(|(_, breach)| breach)
+    }
+
+    /// Returns the names of the nodes, and the address of each of [`Recording::names`].
+    fn addresses(&self) -> Option<(Vec<String>, Vec<Address>)> {
         let init = self.messages.iter().map(|message| Head::new(&message.body)).find(|it| it.kind == "init");
-        let nodes = init.map(|init| init.node_ids).filter(|nodes| !nodes.is_empty()).ok_or_else(damaged)?;
+        let nodes = init.map(|init| init.node_ids).filter(|nodes| !nodes.is_empty())?;
         let address = |(index, name): (u32, &String)| match nodes.iter().position(|node| node == name) {
             Some(node) => Address::Node(NodeId(node as u32)),
             None => name.parse().map_or(Address::Client(ClientId(index)), Address::Service),
         };
-        let addresses: Vec<Address> = (0..).zip(&self.names).map(address).collect();
+        let addresses = (0..).zip(&self.names).map(address).collect();
+        Some((nodes, addresses))
+    }
+
+    pub(super) fn into_journal(self, history: &mut History) -> Result<Journal, Error> {
+        let damaged = || Error::Unknown(FOLDER.to_owned());
+        let (nodes, addresses) = self.addresses().ok_or_else(damaged)?;
         let origin = self.origin(&addresses, history);
         let relative = |time: i64| u64::try_from(time.saturating_sub(origin)).unwrap_or(0);
         let convert = |message: super::Message| {
