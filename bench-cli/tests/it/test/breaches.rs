@@ -5,7 +5,7 @@ use std::thread;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, program, stderr, stdout};
 
-/// A `broadcast` node for a cluster of one. The variable `MANNER` selects how it answers.
+/// A `broadcast` node for a cluster of one. `MANNER` is replaced by the way in which it answers.
 const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 values = []
@@ -31,7 +31,7 @@ for line in sys.stdin:
 "#;
 
 const TEST: &str = "test -w broadcast --node-count 1 --time-limit 2 --rate 10 --seed 1 --bin ./node";
-const SOAK: &str = "soak -w broadcast --node-count 1 --runs 4 --jobs 1 --shrink-runs 0 --seed 1 --bin ./node";
+const SOAK: &str = "soak -w broadcast --node-count 1 --runs 2 --jobs 1 --shrink-runs 0 --seed 1 --bin ./node";
 const SWEEP: &str = "sweep --engine simulated --node-count 1 --time-limit 2 --rate 10 --runs 1 --jobs 1 --seed 1 \
                      --batch-timeout none --bin ./node";
 

@@ -29,7 +29,7 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let &value = missing.first()?;
     let named = history.edn(value).to_string();
     let reads = last_reads(history);
-    let (having, lacking): (Vec<&LastRead>, Vec<&LastRead>) =
+    let (having, mut lacking): (Vec<&LastRead>, Vec<&LastRead>) =
         reads.iter().partition(|read| read.values.contains(&value));
     if lacking.is_empty() {
         // Every node's last read contains the value, or no read succeeded at all. `never_successful` reports
@@ -43,6 +43,11 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     if set.lost.is_empty() && lacking.iter().all(|read| history.event(read.index).invocation < index) {
         // Every read that lacks the value began before the value was added, so none of them proves a loss.
         return None;
+    }
+    // A node whose last successful read ended before the value was sent may well have it.
+    let is_evidence = |read: &&LastRead| history.event(read.index).time >= history.began(index);
+    if lacking.iter().any(is_evidence) {
+        lacking.retain(is_evidence);
     }
     let origin = history.node_of(added.process);
     let add = WitnessOp::new(history, index, format!("{} {named}", added.function.name()), "ok");
