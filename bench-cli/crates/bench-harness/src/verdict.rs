@@ -18,6 +18,8 @@ pub fn check(history: &History, settings: &Settings) -> Report {
     if workload.stories.iter().all(|story| story.claim() != Claim::WrongValue)
         && let Some(overlooked) = history.workload().overlooked(history)
     {
+        let witnesses = overlooked.moments.iter().map(|witness| witness.operation);
+        let overlooked = counterexample::number_as_text_among(history, witnesses).unwrap_or(overlooked);
         if workload.validity != Validity::Valid
             && workload.stories.iter().all(|story| story.claim() == Claim::Nothing)
         {

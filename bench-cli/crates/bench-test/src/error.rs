@@ -54,6 +54,9 @@ pub enum RunError {
 }
 
 fn crash_headline(node: &str, what: &str, tail: &OutputTail) -> String {
+    if let Some(error) = tail.error_line() {
+        return format!("Node {node} {what}; it wrote to STDERR: {error}");
+    }
     let last_line = tail.last_line().map(|line| format!("; its last line on STDERR: {line}"));
     format!("Node {node} {what}{}{}", last_error(tail), last_line.unwrap_or_default())
 }

@@ -18,7 +18,8 @@
 //! A module imports only from the layers listed before its own.
 //!
 //! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
-//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), [`stack_trace`]
+//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`,
+//!    [`stack_trace`] and `error_line` (the error in a node's stderr)
 //! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
 //! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
 //! 4. [`error`] (why a run has no result)
@@ -37,6 +38,7 @@ pub mod challenge;
 mod compat;
 pub mod config;
 pub mod error;
+mod error_line;
 pub mod explain;
 pub mod flags;
 pub mod judge;
@@ -53,6 +55,7 @@ pub mod program;
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]
 mod props;
+mod quote;
 #[doc(hidden)]
 pub mod routes;
 pub mod runner;

@@ -1,8 +1,9 @@
 //! The last lines of a node's output, for error messages.
 
-use std::borrow::Cow;
 use std::collections::VecDeque;
 
+use crate::error_line::{self, LineKind};
+use crate::quote::{MAX_QUOTED_CHARS, quote, without_colours};
 use crate::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
 use crate::wire::breach::Breach;
 use crate::wire::protocol_error::ProtocolError;
@@ -11,9 +12,6 @@ use crate::wire::protocol_error::ProtocolError;
 const KEPT_LINES: usize = 32;
 /// How many bytes of a line are kept.
 pub(crate) const KEPT_BYTES: usize = 2_000;
-
-/// The maximum number of characters of a line that an error message quotes.
-const MAX_QUOTED_CHARS: usize = 200;
 
 /// The last lines that a node has written.
 #[derive(Clone, Debug, Default)]
@@ -96,9 +94,17 @@ impl OutputTail {
             .then(|| quote(line.trim()))
     }
 
-    /// Returns the end of stderr on one line: its last line, and as many before it as a table has room for.
+    /// Quotes the error of a crash in a format that [`ErrorReport`] does not know, unless it is the last line.
+    pub(crate) fn error_line(&self) -> Option<String> {
+        ErrorReport::last(&self.stderr).is_none().then(|| error_line::find(&self.stderr))?
+    }
+
+    /// Returns the end of stderr on one line: its error, or else as many last lines as a table has room for.
     pub(crate) fn last_words(&self) -> String {
         const MAX_CHARS: usize = 80;
+        if let Some(error) = self.error_line() {
+            return error;
+        }
         let mut lines = self.stderr.lines().map(str::trim).filter(|line| !line.is_empty()).rev();
         let mut words = lines.next().map_or("nothing".to_owned(), quote);
         for line in lines {
@@ -111,38 +117,6 @@ impl OutputTail {
     }
 }
 
-/// Prepares a line of a node's output for a message. A long line loses its middle, since the cause of an error may
-/// stand at either end.
-pub(crate) fn quote(line: &str) -> String {
-    let line: Vec<char> = without_colours(line).chars().collect();
-    if line.len() <= MAX_QUOTED_CHARS {
-        return String::from_iter(line);
-    }
-    let half = MAX_QUOTED_CHARS / 2;
-    format!("{} … {}", String::from_iter(&line[..half]), String::from_iter(&line[line.len() - half..]))
-}
-
-/// Removes the escape sequences that set colours and styles. Others stay, and are made visible when they are printed.
-pub(crate) fn without_colours(line: &str) -> Cow<'_, str> {
-    if !line.contains('\x1b') {
-        return Cow::Borrowed(line);
-    }
-    let mut parts = line.split('\x1b');
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let is_parameter = |c: char| c.is_ascii_digit() || c == ';' || c == ':';
-        // Compilers follow a colour with `ESC [K`, and `tput sgr0` begins with `ESC (B`.
-        let rest = part
-            .strip_prefix('[')
-            .and_then(|rest| rest.trim_start_matches(is_parameter).strip_prefix(['m', 'K']));
-        match rest.or_else(|| part.strip_prefix("(B")) {
-            Some(rest) => plain.push_str(rest),
-            None => plain.extend(["\x1b", part]),
-        }
-    }
-    Cow::Owned(plain)
-}
-
 /// The last lines of one stream, plus the start of an error report that would otherwise scroll out. Reports
 /// can be long: Go appends the stacks of all goroutines.
 #[derive(Debug, Default)]
@@ -150,6 +124,8 @@ pub(crate) struct LastLines {
     lines: VecDeque<String>,
     /// The last line that was dropped, whose memory the next one reuses.
     spare: String,
+    /// The last dropped line that is no stack frame. It has the error if a long trace in an unknown format follows.
+    heading: String,
     report: Vec<String>,
     /// The number of lines since the error report began, including its first line.
     since: usize,
@@ -184,6 +160,10 @@ impl LastLines {
         }
         if self.lines.len() == KEPT_LINES {
             self.spare = self.lines.pop_front().unwrap_or_default();
+            let is_frame = |line: &String| LineKind::of(line) == LineKind::Frame;
+            if self.lines.front().is_some_and(is_frame) && !is_frame(&self.spare) {
+                std::mem::swap(&mut self.heading, &mut self.spare);
+            }
         }
         self.lines.push_back(shown);
     }
@@ -191,8 +171,14 @@ impl LastLines {
     /// Joins the kept lines, with `…` where lines between the error report and the tail were dropped.
     pub(crate) fn join(&self) -> String {
         let lost = self.since.saturating_sub(self.lines.len());
-        let report = &self.report[..lost.min(self.report.len())];
-        let gap = (lost > report.len()).then_some("  …");
+        let is_in_trace = self.report.is_empty()
+            && self.lines.front().is_some_and(|line| LineKind::of(line) == LineKind::Frame)
+            && LineKind::of(&self.heading) == LineKind::Error;
+        let report = match is_in_trace {
+            true => std::slice::from_ref(&self.heading),
+            false => &self.report[..lost.min(self.report.len())],
+        };
+        let gap = (is_in_trace || lost > report.len()).then_some("  …");
         let lines = report.iter().map(String::as_str).chain(gap).chain(self.lines.iter().map(String::as_str));
         lines.collect::<Vec<_>>().join("\n")
     }
@@ -230,6 +216,13 @@ mod tests {
         let trace = "Traceback (most recent call last):\n  File \"/n.py\", line 3\nKeyError: 6";
         assert_eq!(tail(trace).last_line(), None);
         assert_eq!(tail(&format!("{trace}\nthe queue is full")).last_line().unwrap(), "the queue is full");
+    }
+
+    #[test]
+    fn an_error_is_kept_before_a_long_trace_in_an_unknown_format() {
+        let frames = "Called from Main.step in file \"main.ml\", line 3, characters 2-20\n".repeat(100);
+        let log = format!("error: no reply\nFatal error: exception Not_found\n{frames}");
+        assert_eq!(OutputTail::from_stderr(log.as_bytes()).last_words(), "Fatal error: exception Not_found");
     }
 
     /// Go prints such output with `GOTRACEBACK=all`.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::output_tail::quote;
+use crate::quote::quote;
 
 /// Substrings that identify stack frames in runtimes and libraries, as opposed to the node's own code.
 const LIBRARIES: &[&str] = &[
@@ -131,7 +131,7 @@ impl ErrorReport {
 
 /// Parses all error reports in `stderr`.
 fn reports(stderr: &str) -> Vec<ErrorReport> {
-    let lines: Vec<&str> = stderr.lines().collect();
+    let lines: Vec<&str> = stderr.lines().map(without_margin).collect();
     let start = |number: usize| {
         let before = if number == 0 { "" } else { lines[number - 1] };
         ReportStart::of(before, lines[number]).map(|start| number - usize::from(start == ReportStart::Before))
@@ -141,6 +141,11 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
     starts.dedup();
     starts.push(lines.len());
     starts.windows(2).map(|pair| ErrorReport::parse(&lines[pair[0]..pair[1]])).collect()
+}
+
+/// Removes the margin that Python draws beside the tracebacks of an exception group.
+fn without_margin(line: &str) -> &str {
+    line.strip_prefix("  ").and_then(|rest| rest.trim_start().strip_prefix("| ")).unwrap_or(line)
 }
 
 /// Where an error report begins, relative to the line being examined.
@@ -165,7 +170,9 @@ impl ReportStart {
         if is_first {
             return Some(ReportStart::Here);
         }
-        let has_heading = !before.is_empty() && !is_within && !before.starts_with("Caused by: ");
+        // .NET divides the trace of an asynchronous call with `--- End of stack trace … ---`.
+        let continues = before.starts_with("Caused by: ") || before.starts_with("--- End of ");
+        let has_heading = !before.is_empty() && !is_within && !continues;
         (has_heading && is_frame(line)).then_some(ReportStart::Before)
     }
 }
@@ -324,6 +331,22 @@ Node.js v20.20.2";
     const C_SHARP: &str = "Unhandled exception. System.NullReferenceException: Object reference not set
    at Program.Main() in /home/me/Program.cs:line 12";
 
+    const ASYNC_C_SHARP: &str = "Unhandled exception. System.InvalidOperationException: no peers
+   at Node.Handle() in /home/me/Node.cs:line 7
+--- End of stack trace from previous location ---
+   at Program.Main() in /home/me/Program.cs:line 12";
+
+    const TASK_GROUP: &str = "  + Exception Group Traceback (most recent call last):
+  |   File \"/home/me/node.py\", line 9, in main
+  |     async with asyncio.TaskGroup() as tasks:
+  | ExceptionGroup: unhandled errors in a TaskGroup (1 sub-exception)
+  +-+---------------- 1 ----------------
+    | Traceback (most recent call last):
+    |   File \"/home/me/node.py\", line 7, in work
+    |     raise ValueError(\"too few peers\")
+    | ValueError: too few peers
+    +------------------------------------";
+
     const RUST: &str = "thread '<unnamed>' (14415) panicked at src/main.rs:4:154:
 index out of bounds: the len is 1 but the index is 3
 note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace
@@ -358,6 +381,11 @@ stack backtrace:
                 C_SHARP,
                 "Unhandled exception. System.NullReferenceException: Object reference not set (/home/me/Program.cs:12)",
             ),
+            (
+                ASYNC_C_SHARP,
+                "Unhandled exception. System.InvalidOperationException: no peers (/home/me/Node.cs:7)",
+            ),
+            (TASK_GROUP, "ValueError: too few peers (/home/me/node.py:7)"),
             (RUST, "index out of bounds: the len is 1 but the index is 3 (src/main.rs:4)"),
             (OLD_RUST, "thread 'main' panicked at 'no peers', src/main.rs:5:10 (src/main.rs:5)"),
         ] {

@@ -244,7 +244,16 @@ impl Counterexample {
 pub(crate) fn number_as_text(history: &History) -> Option<Counterexample> {
     /// The number of events to scan at the end of the history. A node with this bug shows it in every reply,
     /// so a sample is enough.
-    const SCANNED_EVENTS: usize = 200;
+    const SCANNED_EVENTS: u32 = 200;
+    let end = history.events().len() as u32;
+    number_as_text_among(history, end.saturating_sub(SCANNED_EVENTS)..end)
+}
+
+/// Like [`number_as_text`], for the events with these indices.
+pub(crate) fn number_as_text_among(
+    history: &History,
+    indices: impl Iterator<Item = u32>,
+) -> Option<Counterexample> {
     if !history.workload().has_only_numbers() {
         return None;
     }
@@ -252,9 +261,8 @@ pub(crate) fn number_as_text(history: &History) -> Option<Counterexample> {
         let value = history::file::value(history, &event.value, usize::MAX).to_string();
         value.split('"').skip(1).step_by(2).find_map(|text| text.parse().ok())
     };
-    let events = (0..).zip(history.events()).skip(history.events().len().saturating_sub(SCANNED_EVENTS));
-    let (index, event, value) =
-        events.into_iter().find_map(|(index, event)| Some((index, event, number(event)?)))?;
+    let mut events = indices.map(|index| (index, history.event(index)));
+    let (index, event, value) = events.find_map(|(index, event)| Some((index, event, number(event)?)))?;
     let witnesses = vec![WitnessOp::new(history, index, "read", format!("\"{value}\""))];
     Some(Counterexample::new(
         "number-as-text",

@@ -10,7 +10,8 @@ use serde_json::Value as Json;
 
 use super::failures::{Failures, failures};
 
-use crate::output_tail::{OutputTail, quote};
+use crate::output_tail::OutputTail;
+use crate::quote::quote;
 use crate::stack_trace::ErrorReport;
 
 /// The number of lines quoted from the end of a node's stdout and stderr.

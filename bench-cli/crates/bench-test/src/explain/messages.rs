@@ -11,6 +11,7 @@ use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
 
+use super::stale_read::StaleRead;
 use super::{TimelineRow, performer, spread};
 
 use crate::store::journal::{Journal, Message, plain};
@@ -27,6 +28,9 @@ pub fn advice(history: &History, counterexample: &Counterexample, journal: Optio
         _ if !journal.is_complete() => None,
         WorkloadKind::Broadcast | WorkloadKind::GSet => spread::in_words(history, counterexample, journal),
         WorkloadKind::LinKv => performer::in_words(history, counterexample, journal),
+        WorkloadKind::GCounter | WorkloadKind::PnCounter => {
+            StaleRead::behind(history, counterexample, journal).map(|stale| stale.advice(history))
+        }
         _ => performer::of_duplicate(history, counterexample, journal),
     };
     cause.unwrap_or_else(|| {
@@ -154,7 +158,16 @@ pub(crate) fn last_ones(
         | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {
             (all, journal.overwritten(all))
         }
-        (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => (&[][..], journal.overwritten_unread()),
+        (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => {
+            if let Some(StaleRead { change, read }) = StaleRead::behind(history, counterexample, journal) {
+                let read = TimelineRow { remark: "stale".to_owned(), ..row(history.nodes(), &[], read) };
+                return vec![
+                    TimelineRow { answer: String::new(), ..row(history.nodes(), &[], change) },
+                    read,
+                ];
+            }
+            (&[][..], journal.overwritten_unread())
+        }
         _ => return last.collect(),
     };
     // The overwriting request does not contain the lost value, so centre its excerpt on the key instead.

@@ -1,7 +1,7 @@
 //! Explains why a run failed, in a few lines for the terminal and in sections of the run's page.
 //!
-//! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread` and `performer` add what
-//!   the journal reveals, and `page` and `picture` render HTML.
+//! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread`, `performer` and
+//!   `stale_read` add what the journal reveals, and `page` and `picture` render HTML.
 //! - [`diagnosis`] and [`failures`] describe failed operations and the nodes' own errors.
 //! - `silence` finds nodes that stopped answering, and where their threads wait.
 //! - [`early_end`] and [`retries`] recognise runs that were too short, and premature retransmissions.
@@ -16,6 +16,7 @@ mod picture;
 pub mod retries;
 pub(crate) mod silence;
 mod spread;
+mod stale_read;
 
 use std::fmt::Write as _;
 

@@ -52,7 +52,8 @@ fn a_number_as_a_text_is_the_cause_of_what_is_missing() {
     let write =
         [(0, "invoke", "write", "[0 7]"), (0, "ok", "write", "[0 7]"), (0, "invoke", "read", "[0 nil]")];
     let register = told(WorkloadKind::LinKv, &[&write[..], &[(0, "ok", "read", "[0 \"7\"]")]].concat());
-    for told in [set, register] {
+    let unanswered = [add[0], (0, "info", "add", "7"), add[2], (0, "ok", "read", "[\"7\"]")];
+    for told in [set, register, told(WorkloadKind::GSet, &unanswered)] {
         let expected = "Number as text: client 0's node returned the text \"7\", not the number 7.\n";
         assert!(told.starts_with(expected), "{told}");
         assert!(told.lines().all(|line| line.trim_end() == line && !line.is_empty()), "{told:?}");

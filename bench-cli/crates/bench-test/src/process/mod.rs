@@ -33,9 +33,10 @@ use self::node_log::{LogWrite, NodeLog};
 use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
 use crate::error::RunError;
-use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail, without_colours};
+use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
 use crate::program::directory::WorkingDirectory;
 use crate::program::{self, Unrunnable};
+use crate::quote::without_colours;
 use crate::wire::protocol_error::ProtocolError;
 
 /// The maximum length of a message line, in bytes. It is enough for a reply that lists ten million values.

@@ -240,15 +240,16 @@ pub(crate) fn follow_edits(case: &mut TestCase, anchors: &[Anchor]) -> Result<Ve
     let Some(sites) = (!locations.is_empty()).then(|| sites(&case.config, &plan, anchors)).flatten() else {
         return Ok(Vec::new());
     };
-    let (mut verified, mut guesses, mut warnings) = (BTreeMap::new(), Guesses::new(), Vec::new());
+    let (mut verified, mut guesses) = (BTreeMap::new(), Guesses::new());
+    let mut reasons: BTreeMap<String, Vec<Location>> = BTreeMap::new();
     for location in locations {
         let mut guess = |places: Vec<Location>, why: &str| {
-            warnings.push(format!("the stall at {location} cannot follow edits, so it is tried at each line of its function: {why}"));
+            reasons.entry(why.to_owned()).or_default().push(location.clone());
             guesses.insert(location.clone(), places);
         };
         let Some(anchor) = anchor_of(&location) else {
             let why = format!(
-                "the plan has no `{KEYWORD}` line for it; the plan.txt of a run in which it takes effect has one"
+                "the plan has no `{KEYWORD}` line; the plan.txt of a run has one for each stall that took effect"
             );
             guess(places_around(&sites, &location), &why);
             continue;
@@ -266,15 +267,34 @@ pub(crate) fn follow_edits(case: &mut TestCase, anchors: &[Anchor]) -> Result<Ve
             None => {
                 let all =
                     places(&sites, &location, |site| is_same_function(&site.function, &anchor.function));
-                let why =
-                    "the node's source or debug information is missing, or the source is newer than the node";
-                guess(Some(all).filter(|all| !all.is_empty()).ok_or_else(stale)?, why);
+                let why = why_unverified(&sites, &location, &case.config.node.bin);
+                guess(Some(all).filter(|all| !all.is_empty()).ok_or_else(stale)?, &why);
             }
         }
     }
     case.plan = Some(Arc::new(moved(&plan, &verified)));
     case.unverified = unverified::try_all(case, &guesses);
-    Ok(warnings)
+    Ok(reasons.iter().map(|(why, locations)| warning(why, locations)).collect())
+}
+
+/// Says why the source does not show where the line of `location` is now.
+fn why_unverified(sites: &[Site], location: &Location, program: &Path) -> String {
+    let file = location.line().map(|(file, _)| file);
+    let mut sources = sites.iter().filter_map(|site| Some(site.source.as_ref()?.0.as_path()));
+    let is_own = |source: &&Path| file.is_some_and(|file| source.ends_with(file));
+    match sources.find(is_own).filter(|source| is_newer(source, program)).and_then(Path::file_name) {
+        Some(name) => format!("{} is newer than {}", name.display(), program.display()),
+        None => "the node's source or debug information is missing".to_owned(),
+    }
+}
+
+/// Warns once of all the stalls that cannot follow edits for one reason.
+fn warning(why: &str, locations: &[Location]) -> String {
+    let (stalls, each) = match locations {
+        [location] => (format!("the stall at {location}"), "it"),
+        _ => (format!("the stalls at {} places", locations.len()), "each"),
+    };
+    format!("{stalls} cannot follow edits, so {each} is tried at each line of its function: {why}")
 }
 
 #[cfg(test)]

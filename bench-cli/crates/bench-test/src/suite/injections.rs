@@ -1,6 +1,7 @@
 //! Describes the node stalls and message faults that were injected into a run. The history does not show
 //! them.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -13,24 +14,20 @@ use bench_harness::schedule::{FaultAction, Plan, Trigger};
 use bench_harness::settings::Fault;
 use simtime::StallEvent;
 
-use super::anchor;
+use super::{active_stalls, anchor};
 use crate::config::TestConfig;
-use crate::runner::Injections;
+use crate::runner::ExecutedRun;
 
 /// The maximum number of stalls to describe, and likewise of faults. A run that has been shrunk has fewer.
 const MAX_ENTRIES: usize = 4;
 
 /// Describes the injected stalls, message faults and clock offsets that took effect during a run. Returns an
 /// empty string if there were none.
-pub fn describe(
-    plan: &Plan,
-    injections: &Injections,
-    config: &TestConfig,
-    history: Option<&History>,
-) -> String {
+pub fn describe(plan: &Plan, run: &ExecutedRun) -> String {
+    let (injections, config) = (&run.injections, &run.spec);
     let names = &config.names;
-    let stalls = injections.stalls.iter().take(MAX_ENTRIES);
-    let stalls = stalls.map(|(node, stall)| describe_stall(*node, stall, config, history));
+    let quoted = active_stalls::select(run, MAX_ENTRIES);
+    let stalls = quoted.iter().map(|(node, stall)| describe_stall(*node, stall, config, run.history()));
     let faults = injections.faults.iter().filter_map(|fired| {
         let planned = &plan.faults[fired.index];
         let nodes: Vec<&str> = fired.nodes.iter().map(|node| names[node.index()].as_str()).collect();
@@ -52,6 +49,12 @@ pub fn describe(
         Some(format!("{what} at {:.3} s.", fired.at.as_secs_f64()))
     });
     let mut lines = abridged(stalls.collect(), injections.stalls.len(), "stall");
+    let sources = quoted.iter().filter_map(|(_, stall)| Some(stall.source.as_ref()?.0.as_path()));
+    let edited = sources.filter(|source| anchor::is_newer(source, &config.node.bin));
+    lines.extend(edited.filter_map(Path::file_name).collect::<BTreeSet<_>>().into_iter().map(|source| {
+        let (source, program) = (source.display(), config.node.bin.display());
+        format!("{source} is newer than {program}, so its lines are not shown; build the node again.")
+    }));
     let faults: Vec<String> = faults.collect();
     let total = faults.len();
     lines.extend(abridged(faults, total, "fault"));
@@ -64,9 +67,9 @@ pub(super) fn power_losses(losses: &[String]) -> String {
 }
 
 fn abridged(mut lines: Vec<String>, total: usize, noun: &str) -> Vec<String> {
-    if total > MAX_ENTRIES {
-        lines.truncate(MAX_ENTRIES);
-        lines.push(format!("The run has {}.", count(total - MAX_ENTRIES, &format!("more {noun}"))));
+    lines.truncate(MAX_ENTRIES);
+    if total > lines.len() {
+        lines.push(format!("The run has {}.", count(total - lines.len(), &format!("more {noun}"))));
     }
     lines
 }
@@ -128,13 +131,7 @@ fn is_answer(event: &Op) -> bool {
 
 /// Quotes the line of a stall, unless the source is newer than the compiled `program`.
 fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
-    let (path, number) = stall.source.as_ref()?;
-    if anchor::is_newer(path, program) {
-        let (source, program) = (path.file_name()?.display(), program.display());
-        return Some(format!(
-            "\n  {source} is newer than {program}, so its line is not shown; build the node again."
-        ));
-    }
+    let (path, number) = stall.source.as_ref().filter(|(path, _)| !anchor::is_newer(path, program))?;
     let source = crate::text::read(path).ok()?;
     let line = source.lines().nth(number.checked_sub(1)? as usize)?;
     Some(format!("\n  {number} | {}", line.trim().chars().take(100).collect::<String>()))

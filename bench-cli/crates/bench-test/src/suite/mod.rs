@@ -1,6 +1,7 @@
 //! The loop that executes the runs of a test. `bench-cli test`, `soak` and the library functions all produce
 //! their output from its report.
 
+mod active_stalls;
 pub(crate) mod anchor;
 mod case;
 mod disk;

@@ -178,11 +178,7 @@ impl RunReport {
     }
 
     fn describe_injections(&mut self, run: &ExecutedRun) {
-        let planned = self
-            .case
-            .plan
-            .as_ref()
-            .map(|plan| injections::describe(plan, &run.injections, &run.spec, run.history()));
+        let planned = self.case.plan.as_ref().map(|plan| injections::describe(plan, run));
         self.injections =
             format!("{}\n{}", planned.unwrap_or_default(), injections::power_losses(&run.power_losses))
                 .trim()

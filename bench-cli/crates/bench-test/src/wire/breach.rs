@@ -11,7 +11,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
 use super::message::parse_line;
-use crate::output_tail::quote;
+use crate::quote::quote;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Breach {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bench_harness::json::NotJson;
 
 use super::message::BadLine;
-use crate::output_tail::without_colours;
+use crate::quote::without_colours;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
