@@ -295,7 +295,7 @@ fn each_combination_of_settings_gets_its_own_answer() {
         .map(|tune| (bench(place.path(), tune), common::records(&place.path().join("out")).len()));
     for (output, runs) in &outputs {
         let said = stdout(output);
-        let (slow, fast) = said.split_once("\nwith --latency 20").expect(&said);
+        let (fast, slow) = said.split_once("\nwith --latency 900").expect(&said);
         assert!(slow.contains("no configuration reliably meets") && !slow.contains("recommended:"), "{said}");
         assert!(fast.contains("recommended: --strategy direct --batch-timeout "), "{said}");
         assert_eq!((output.status.code(), *runs), (Some(1), outputs[0].1));

@@ -32,7 +32,7 @@ fn slope(curve: &Curve<'_>, quantile: Quantile) -> Option<String> {
         return caveat::constant(curve.series(), quantile).map(|ms| format!("0 ({ms} ms in every run)"));
     };
     let bend = if fit.is_linear() == Some(false) { " (not linear)" } else { "" };
-    Some(format!("{}{bend}", equation::slope(&fit)))
+    Some(format!("{}{bend}", equation::slope(fit)))
 }
 
 #[cfg(test)]

@@ -169,7 +169,8 @@ fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
     }
     let legend = front_legend(standings);
     let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
-    let mut front: Vec<Standing<'_>> = standings.iter().cloned().filter(is_on_a_front).collect();
+    let mut front: Vec<Standing<'_>> =
+        standings.iter().filter(|standing| is_on_a_front(standing)).cloned().collect();
     let title = FRONT;
     if front.len() == compared {
         let remark = format!(

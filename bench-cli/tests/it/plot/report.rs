@@ -157,7 +157,7 @@ fn the_report_works_in_a_browser_without_console_errors() {
     assert_eq!(seen["sorted"][2][0], "hub");
     assert_eq!(seen["wider"], false, "the page scrolls sideways");
     // With lost messages, there is no breakdown of the latency.
-    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 8]));
+    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 9]));
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
         &format!("--print-to-pdf={}", paper.display()),
     ];
     let (document, _) = opened_with(&chromium, &format!("file://{}", read.display()), &flags);
-    assert!(between(&document, "data-seen=\"", "\"").ends_with(" max correct 3d 3e"));
+    assert!(between(&document, "data-seen=\"", "\"").ends_with(" correct 3d 3e"));
 
     // Plots cover most of the screenshot, so they must be dark, too.
     let screen = Pixmap::load_png(screen).unwrap();

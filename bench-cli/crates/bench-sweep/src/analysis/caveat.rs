@@ -101,8 +101,7 @@ fn trend(groups: &Groups) -> Option<(f64, f64)> {
     let is_below = |low: &Group, high: &Group| {
         low.ys.iter().copied().fold(f64::MIN, f64::max) < high.ys.iter().copied().fold(f64::MAX, f64::min)
     };
-    let is_monotonic =
-        groups.is_sorted_by(|a, b| is_below(a, b)) || groups.is_sorted_by(|a, b| is_below(b, a));
+    let is_monotonic = groups.is_sorted_by(&is_below) || groups.is_sorted_by(|a, b| is_below(b, a));
     is_monotonic.then_some((groups.first()?.mean(), groups.last()?.mean()))
 }
 

@@ -18,6 +18,9 @@ pub struct Scenario {
     pub spec: TuneSpec,
 }
 
+/// More combinations of settings than this are one search, which chooses among them.
+const MAX_SCENARIOS: usize = 32;
+
 /// The searches of all scenarios, which share a folder.
 #[derive(Clone, Debug)]
 pub struct Searches {
@@ -32,9 +35,13 @@ impl TuneSpec {
     #[doc(hidden)]
     pub fn scenarios(&self) -> Vec<Scenario> {
         let mut scenarios = vec![Scenario { flags: String::new(), spec: self.clone() }];
-        let axes = self.sweep.grid.axes.iter();
-        for (parameter, values) in axes.filter(|(parameter, values)| is_given(parameter) && values.len() > 1)
-        {
+        let axes = || {
+            self.sweep.grid.axes.iter().filter(|(parameter, values)| is_given(parameter) && values.len() > 1)
+        };
+        if axes().map(|(_, values)| values.len()).fold(1, usize::saturating_mul) > MAX_SCENARIOS {
+            return scenarios;
+        }
+        for (parameter, values) in axes() {
             let split = |scenario: Scenario| {
                 values.iter().map(move |value| {
                     let Scenario { flags, mut spec } = scenario.clone();
