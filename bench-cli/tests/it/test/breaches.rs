@@ -5,10 +5,11 @@ use std::thread;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, program, stderr, stdout};
 
-/// A `broadcast` node for a cluster of one. `MANNER` is replaced by the way in which it answers.
+/// A single node for `broadcast`, and for `kafka` without `list_committed_offsets`.
+/// `MANNER` is replaced by the way in which it answers.
 const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
-values = []
+values, logs = [], {}
 for line in sys.stdin:
     request = json.loads(line)
     body, kind = request["body"], request["body"]["type"]
@@ -24,9 +25,13 @@ for line in sys.stdin:
             print("reading")
     if MANNER == "no-id-" + kind:
         del reply["in_reply_to"]
-    if MANNER == "refuses" and kind == "broadcast":
-        reply = {"type": "error", "in_reply_to": body["msg_id"], "code": 11}
-        values.clear()
+    if kind == "send":
+        logs.setdefault(body["key"], []).append(body["msg"])
+        reply["offset"] = len(logs[body["key"]]) - 1
+    if kind == "poll":
+        reply["msgs"] = {key: list(enumerate(logs.get(key, [])))[at:] for key, at in body["offsets"].items()}
+    if kind == "list_committed_offsets":
+        reply.update(type="error", code=10)
     print(text(reply), flush=True)
 "#;
 
@@ -81,6 +86,9 @@ fn a_search_passes_only_if_each_request_got_a_usable_reply() {
     }
     let [(status, text)] = run("odd", [SOAK]);
     assert_eq!(status, Some(0), "{text}");
-    let [(status, text)] = run("refuses", [SOAK]);
-    assert!(status == Some(4) && text.contains("no broadcast request got a usable reply"), "{text}");
+    let [(status, text)] = run("odd", [&SOAK.replace("broadcast", "kafka")]);
+    assert!(
+        status == Some(4) && text.contains("no list_committed_offsets request got a usable reply"),
+        "{text}"
+    );
 }
