@@ -44,6 +44,8 @@ struct Shared {
     disk: OnceLock<Mutex<Disk>>,
     /// See [`Machine::include`].
     dependencies: OnceLock<Vec<String>>,
+    /// See [`Machine::set_start_date`].
+    start_date: OnceLock<u64>,
 }
 
 #[derive(Default)]
@@ -188,6 +190,18 @@ impl Machine {
     #[doc(hidden)]
     pub fn include(&self, names: Vec<String>) {
         self.0.dependencies.get_or_init(|| names);
+    }
+
+    /// Sets the Unix time at simulated time 0, instead of 1 January 2026. Call this before any program starts.
+    #[doc(hidden)]
+    pub fn set_start_date(&self, unix_seconds: u64) {
+        self.0.start_date.get_or_init(|| unix_seconds);
+    }
+
+    /// Returns `CLOCK_REALTIME` at simulated time 0, in nanoseconds.
+    pub(crate) fn start_date(&self) -> u64 {
+        const JANUARY_2026: u64 = 1_767_225_600;
+        self.0.start_date.get().unwrap_or(&JANUARY_2026) * 1_000_000_000
     }
 
     pub(crate) fn dependencies(&self) -> &[String] {

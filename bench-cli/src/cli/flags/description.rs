@@ -333,7 +333,11 @@ impl DescriptionArgs {
             .source
             .as_ref()
             .map(|_| SourceTable { bin: program.bin.clone(), vary: Vec::new() });
-        Ok(Description { file, build: Build { command: build.command.clone(), source }, order })
+        Ok(Description {
+            file,
+            build: Build { command: build.command.clone(), source, start_date: None },
+            order,
+        })
     }
 }
 

@@ -14,5 +14,6 @@ mod portable;
 mod protocol;
 mod run_page;
 mod simulated_time;
+mod start_date;
 mod verdict;
 mod workloads;

@@ -5,6 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
+use bench_test::options::engine::EngineKind;
+use bench_test::options::start_date::StartDate;
 use bench_test::text;
 
 use super::sweep::folder::{add_distributions, build_in, files_in, label, spec_in, write_spec};
@@ -16,6 +18,7 @@ use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{self, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{RunRecord, csv_file};
+use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
@@ -121,7 +124,8 @@ pub fn merge_reporting(
     let of_shards: Vec<String> =
         damaged.flat_map(|part| distribution::warnings(&part.folder, &part.records)).collect();
     of_shards.iter().chain(latencies.warnings()).for_each(|warning| warn(warning));
-    write_spec(out, &spec, &build_in(&widest.folder), true)?;
+    let build = Build { start_date: Some(widest.start_date()), ..build_in(&widest.folder) };
+    write_spec(out, &spec, &build, true)?;
     let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
     // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
     if let Some(origin) = origins.iter().find(|origin| origin.node.is_some()).or(origins.first()) {
@@ -203,11 +207,19 @@ impl SweepPart {
         Ok(SweepPart { folder: folder.to_owned(), spec, origin, records, torn_line: None, has_unread_lines })
     }
 
+    fn start_date(&self) -> StartDate {
+        build_in(&self.folder).start_date.unwrap_or(StartDate::UNDATED)
+    }
+
     /// Fails if `other` belongs to a different sweep or build. A smaller sweep is accepted if `self` extends
     /// it.
     fn ensure_compatible(&self, other: &SweepPart) -> anyhow::Result<()> {
         let is_smaller = other.spec.run_count() < self.spec.run_count();
-        let differing = differences(&other.spec, &self.spec, is_smaller);
+        let mut differing = differences(&other.spec, &self.spec, is_smaller);
+        let (stored, own) = (other.start_date(), self.start_date());
+        if stored != own && self.spec.engine == EngineKind::Simulated && self.spec.node != Node::Bundled {
+            differing.push(("start_date", stored.to_string(), own.to_string()));
+        }
         let differing: Vec<String> =
             differing.iter().map(|(name, stored, own)| format!("{name}: {stored} and not {own}")).collect();
         if !differing.is_empty() {

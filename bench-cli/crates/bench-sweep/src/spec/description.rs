@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_test::options::engine::EngineKind;
+use bench_test::options::start_date::StartDate;
 use bench_test::source::{Anchor, Recipe};
 use bench_test::text;
 use serde::de::IgnoredAny;
@@ -21,7 +22,7 @@ use toml::Spanned;
 use super::file::{NodeTable, SpecFile};
 use super::{Parameter, RunSpec, SweepSpec};
 
-/// The `[build]` table of `sweep.toml`: how the node's program is made.
+/// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level key `start_date`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, expecting = "a table [build] with the keys command and source")]
 pub struct Build {
@@ -29,6 +30,9 @@ pub struct Build {
     pub command: Option<String>,
     /// Present if the node's `bin` is its source code.
     pub source: Option<SourceTable>,
+    /// The date on which simulated clocks start; `None` if no file has decided it.
+    #[serde(skip)]
+    pub start_date: Option<StartDate>,
 }
 
 /// The `[build.source]` table of `sweep.toml`.
@@ -44,7 +48,7 @@ pub struct SourceTable {
 
 impl Build {
     fn overlaid(self, over: Build) -> Build {
-        let Build { command, source } = over;
+        let Build { command, source, start_date } = over;
         let source = match (self.source, source) {
             (Some(old), Some(SourceTable { bin, vary })) => Some(SourceTable {
                 bin: bin.or(old.bin),
@@ -52,7 +56,7 @@ impl Build {
             }),
             (old, new) => new.or(old),
         };
-        Build { command: command.or(self.command), source }
+        Build { command: command.or(self.command), source, start_date: start_date.or(self.start_date) }
     }
 
     /// Returns the command, unless there is nothing to run.
@@ -67,7 +71,11 @@ impl Build {
 
     /// Serializes the table, to be appended to a [`SpecFile`]. An empty table is left out.
     pub(crate) fn to_toml(&self) -> anyhow::Result<String> {
-        let build = Build { command: self.command().map(str::to_owned), source: self.source.clone() };
+        let build = Build {
+            command: self.command().map(str::to_owned),
+            source: self.source.clone(),
+            start_date: None,
+        };
         Ok(if build == Build::default() {
             String::new()
         } else {
@@ -101,12 +109,14 @@ impl Description {
         #[serde(default)]
         struct Rest {
             build: Build,
+            start_date: Option<StartDate>,
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
         let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         let invalid = || format!("{} does not describe a sweep", path.display());
         let file = SpecFile::from_toml(&text).with_context(invalid)?;
-        let Rest { build, parameters } = toml::from_str(&text).with_context(invalid)?;
+        let Rest { build, start_date, parameters } = toml::from_str(&text).with_context(invalid)?;
+        let build = Build { start_date: start_date.or(Some(StartDate::UNDATED)), ..build };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
         names.sort_by_key(|name| name.span().start);
         Ok(Description { file, build, order: names.into_iter().map(Spanned::into_inner).collect() })
@@ -118,9 +128,14 @@ impl Description {
         // The same script is another node with --bin than with --source.
         let is_same_kind = file.node.bin.is_none() || self.build.source.is_some() == build.source.is_some();
         let is_same_program = self.file.node.keeps_program(&file.node) && is_same_kind;
+        let kept = if is_same_program {
+            self.build
+        } else {
+            Build { start_date: self.build.start_date, ..Build::default() }
+        };
         Description {
             file: self.file.overlaid(file),
-            build: if is_same_program { self.build.overlaid(build) } else { build },
+            build: kept.overlaid(build),
             order: [self.order, order].concat(),
         }
     }
@@ -144,6 +159,7 @@ impl Description {
             extends: _,
         } = file;
         let NodeTable { label, bin: _, args: _, env: _ } = node;
+        self.build.start_date = build.start_date;
         if x.is_some() {
             // The stored axis stays even if this command alone does not vary it; see `resume::extended`.
             self.order.clear();
@@ -226,7 +242,11 @@ mod tests {
 
     #[test]
     fn a_build_command_reads_back_as_it_was() {
-        let build = Build { command: Some("echo \"it's\" \\\n[node]".to_owned()), source: None };
+        let build = Build {
+            command: Some("echo \"it's\" \\\n[node]".to_owned()),
+            source: None,
+            start_date: Some(StartDate::UNDATED),
+        };
         let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
         assert_eq!(read(&text).build, build);
         for (wrong, problem) in [("build = 'make'", "a table [build]"), ("[build]\ncomand = ''", "line 2")] {

@@ -34,9 +34,8 @@ pub const DEFAULT_REPETITIONS: u32 = 3;
 
 /// A possibly partial sweep specification, from `sweep.toml` or from flags.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(from = "Keys")]
 pub struct SpecFile {
-    #[serde(deserialize_with = "engine")]
     pub engine: Option<EngineKind>,
     /// The base seed from which each run's seed is derived.
     pub seed: Option<u64>,
@@ -55,8 +54,35 @@ pub struct SpecFile {
     pub limits: Vec<Limits>,
     /// Accepted, but ignored. Earlier versions used this key to list the grids that a sweep had extended. The table
     /// `build` is skipped in the same way, since it does not affect the runs.
-    #[serde(skip_serializing, alias = "build")]
+    #[serde(skip_serializing)]
     pub extends: IgnoredAny,
+}
+
+/// The keys of `sweep.toml`. Those that [`SpecFile`] lacks are read by [`Description`].
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Keys {
+    #[serde(deserialize_with = "engine")]
+    engine: Option<EngineKind>,
+    seed: Option<u64>,
+    repetitions: Option<u32>,
+    sample: Option<u32>,
+    x: Option<String>,
+    node: NodeTable,
+    parameters: BTreeMap<String, ValueList>,
+    limits: Vec<Limits>,
+    #[serde(alias = "build")]
+    extends: IgnoredAny,
+    #[serde(rename = "start_date")]
+    _start_date: IgnoredAny,
+}
+
+impl From<Keys> for SpecFile {
+    fn from(keys: Keys) -> SpecFile {
+        let Keys { engine, seed, repetitions, sample, x, node, parameters, limits, extends, _start_date } =
+            keys;
+        SpecFile { engine, seed, repetitions, sample, x, node, parameters, limits, extends }
+    }
 }
 
 /// The `[node]` table of `sweep.toml`.

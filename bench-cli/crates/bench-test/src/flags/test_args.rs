@@ -22,6 +22,7 @@ use crate::config::Verbosity;
 use crate::config::{CrashPoint, TestConfig};
 use crate::options::engine::{ClockKind, EngineKind};
 use crate::options::setting_table::SettingDef;
+use crate::options::start_date::StartDate;
 use crate::options::usage::{UsageError, random_seed};
 use crate::suite::plan_file::PlanFile;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
@@ -119,6 +120,8 @@ impl Invocation {
                 EarlyExit { status, ..EarlyExit::from(error) }
             },
         )?;
+        let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
+        args.start_date.or(implied_date).unwrap_or_default().apply_to(&mut node);
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
             let stage = challenge.map(|(_, stage)| stage);
             let config = TestConfig { node: node.clone(), ..args.config(stage)? };
@@ -267,6 +270,9 @@ pub struct TestArgs {
     kill_after_output: Option<CrashPoint>,
     #[command(flatten)]
     clock: ClockArgs,
+    /// Date on which simulated clocks start [default: 2035-01-01]
+    #[arg(long, value_name = "DATE", hide_short_help = true)]
+    start_date: Option<StartDate>,
     /// Follow the plan in this file, which soak wrote: its flags, operations, faults and stalls
     #[arg(long = "replay", value_name = "FILE", conflicts_with_all = ["max_operations", "kill_after_output"])]
     _replay: Option<PathBuf>,
@@ -409,6 +415,10 @@ impl TestArgs {
             (
                 config.clock == ClockKind::Real && runs.iter().any(|run| run.noise != Noise::Idle),
                 "--noise does not slow down nodes in real time; remove --real-time",
+            ),
+            (
+                config.clock == ClockKind::Real && self.start_date.is_some(),
+                "--start-date has no effect in real time; remove --real-time",
             ),
             (
                 self.verbosity.quiet && self.format != TestFormat::Text,

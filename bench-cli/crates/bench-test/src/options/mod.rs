@@ -13,6 +13,8 @@ pub mod node;
 pub mod setting_table;
 pub mod shell;
 pub(crate) mod size_limits;
+#[doc(hidden)]
+pub mod start_date;
 pub mod template;
 pub mod usage;
 pub mod value;

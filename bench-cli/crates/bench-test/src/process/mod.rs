@@ -132,7 +132,7 @@ impl NodeProcess {
         let mut execute = |mut command: Command| {
             command.envs(program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
             command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
-            command.args(&node.args).envs(node.env.iter().map(|(name, value)| (name, value)));
+            command.args(&node.args).envs(crate::options::start_date::variables_of(node));
             command.current_dir(directory.path()).process_group(0);
             match &mut host {
                 Host::Real => {

@@ -3,7 +3,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
+use bench_harness::schedule::Plan;
+use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings, WorkloadKind};
 
 use super::Trial;
 use super::candidate::Candidate;
@@ -27,6 +28,9 @@ impl Explorer {
         is_real_time: bool,
     ) -> impl Iterator<Item = Candidate> + Send {
         let (shares, mut spending) = (self.shares(known, is_real_time), known.spending.clone());
+        let has_plans = shares.iter().any(|(strategy, share)| {
+            matches!(strategy, Strategy::Stalls | Strategy::AimedFaults) && *share > 0
+        });
         numbers.map(move |number| {
             let owes_test = self.owes_test(&spending);
             let strategy = match spending.neediest(&shares) {
@@ -46,6 +50,7 @@ impl Explorer {
                 Strategy::Stalls => self.draw_stalls(number, spending.runs(strategy), known, &mut tactics),
                 Strategy::AimedFaults => self.draw_aimed_faults(number, known, &mut tactics),
                 Strategy::Random if is_real_time => Candidate::seeded(self.short(self.search.draw(number))),
+                Strategy::Random if !has_plans && number % 4 == 3 => without_zero(self.search.draw(number)),
                 Strategy::Random => Candidate::seeded(self.search.draw(number)),
             };
             spending.add(strategy, 1, spending.expected_cost(strategy));
@@ -136,13 +141,33 @@ impl Explorer {
     }
 }
 
+/// Returns a plan in place of a trial of a set, since only plans leave out the element 0. A trial with a nemesis stays.
+fn without_zero(trial: Trial) -> Candidate {
+    let is_set = matches!(trial.settings.workload, WorkloadKind::Broadcast | WorkloadKind::GSet);
+    if !is_set || !trial.settings.nemesis.faults.is_empty() || trial.output_kill.is_some() {
+        return Candidate::seeded(trial);
+    }
+    let operations = Plan::generate_nonzero_operations(&trial.settings, trial.seed);
+    Candidate::planned(trial, Plan { operations, ..Plan::default() })
+}
+
 #[cfg(test)]
 mod tests {
-    use bench_harness::settings::WorkloadKind;
-
     use super::*;
     use crate::search::Search;
     use crate::search::trial::tests::search;
+
+    #[test]
+    fn a_search_of_a_set_has_runs_without_zero_even_if_it_has_nothing_to_stall_or_aim_at() {
+        for workload in [WorkloadKind::Broadcast, WorkloadKind::GSet] {
+            let mut search = search(workload, &[]);
+            search.settings.node_count = 1;
+            let (explorer, known) = (Explorer::new(search), Knowledge::default());
+            let plans = explorer.draw(0..8, &known, false).filter_map(|run| run.plan);
+            let text: String = plans.map(|plan| plan.to_text(&[])).collect();
+            assert!(text.contains(" 1\n") && !text.contains(" 0\n"), "{text}");
+        }
+    }
 
     #[test]
     fn each_stage_of_a_challenge_runs_after_the_cheap_runs_even_in_a_short_search() {

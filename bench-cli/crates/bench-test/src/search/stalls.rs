@@ -72,7 +72,7 @@ impl Explorer {
         let trial = search.normalise(trial);
         let nodes = trial.settings.node_count;
 
-        let operations = Plan::generate_operations(&trial.settings, trial.seed);
+        let operations = Plan::generate_nonzero_operations(&trial.settings, trial.seed);
         let mut plan = Plan { operations, ..Plan::default() };
         plan.operations.truncate(if early.is_some() { 10 } else { OPERATIONS });
         // Nodes that elect a leader need their time, though a race may be in that very election.

@@ -12,6 +12,7 @@ use crate::challenge::{
 };
 use crate::judge::{Cause, Circumstance, Evidence, Finding, Policy};
 use crate::options::engine::ClockKind;
+use crate::options::start_date::{StartDate, variables_of};
 use crate::runner::ExecutedRun;
 
 use super::plan_file;
@@ -111,7 +112,7 @@ impl TestCase {
     /// Returns the shell command that repeats the runs of this case. `program` is the name used to invoke
     /// bench-cli.
     pub fn command(&self, program: &str) -> String {
-        self.command_with(program, self.flags())
+        self.command_with(program, [self.flags(), StartDate::of(&self.config.node).differing_flag()].concat())
     }
 
     /// Returns the shell command that replays the plan in `file`.
@@ -132,6 +133,7 @@ impl TestCase {
         if self.has_data_folder() && !plan.kills_nodes() {
             flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);
         }
+        flags.extend(StartDate::of(&self.config.node).flag());
         Some(plan_file::plan_text(&shell::join(&flags), plan, &self.config.names))
     }
 
@@ -243,7 +245,7 @@ fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: Node
         [vec![command.to_owned()], crate::options::usage::node_flags(&node.bin, &mut node.env), flags]
             .concat();
     words.extend(
-        node.env.iter().flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
+        variables_of(&node).flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
     );
     if !node.args.is_empty() {
         words.push("--".to_owned());

@@ -14,8 +14,6 @@ use super::syscall_buffer::{self, SyscallBuffer};
 pub const SECOND: u64 = 1_000_000_000;
 /// The deadline of a wait without a timeout.
 pub const NEVER: u64 = u64::MAX;
-/// `CLOCK_REALTIME` at simulated time 0: midnight, 1 January 2026, UTC.
-pub const REALTIME_OFFSET: u64 = 1_767_225_600 * SECOND;
 /// `CLOCK_MONOTONIC` at simulated time 0, as on a machine that was booted earlier.
 pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 
@@ -42,14 +40,16 @@ const SLOW_READ: u64 = 1_024;
 pub struct Clock {
     file: OwnedFd,
     shared: SharedWords<6>,
+    /// `CLOCK_REALTIME` at simulated time 0, unless it is offset.
+    start_date: u64,
 }
 
 impl Clock {
-    pub fn new(now: u64) -> io::Result<Clock> {
+    pub fn new(now: u64, start_date: u64) -> io::Result<Clock> {
         let file = memfd_create("simtime", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING)?;
         ftruncate(&file, SHARED_SIZE)?;
         fcntl_add_seals(&file, SealFlags::SHRINK)?;
-        let clock = Clock { shared: SharedWords::map(&file, 0)?, file };
+        let clock = Clock { shared: SharedWords::map(&file, 0)?, file, start_date };
         clock.set_wall_clock_offset(0);
         clock.advance_to(now);
         Ok(clock)
@@ -79,8 +79,8 @@ impl Clock {
 
     /// Moves `CLOCK_REALTIME` this far from its usual value, but not before 1970 or as far the other way.
     pub fn set_wall_clock_offset(&self, nanos: i64) {
-        const USUAL: i64 = (REALTIME_OFFSET - MONOTONIC_OFFSET) as i64;
-        self.word(EPOCH).store((USUAL + nanos.clamp(-USUAL, USUAL)) as u64, Relaxed);
+        let usual = self.start_date.saturating_sub(MONOTONIC_OFFSET) as i64;
+        self.word(EPOCH).store((usual + nanos.clamp(-usual, usual)) as u64, Relaxed);
     }
 
     pub fn advance_to(&self, time: u64) {
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn the_clock_never_steps_back() {
-        let clock = Clock::new(500).unwrap();
+        let clock = Clock::new(500, MONOTONIC_OFFSET).unwrap();
         let read = clock.tick();
         assert!(read > 500);
         clock.advance_to(501);

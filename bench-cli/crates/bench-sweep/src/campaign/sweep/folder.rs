@@ -8,6 +8,7 @@ use std::{fs, io};
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
 use bench_test::options::engine::EngineKind;
+use bench_test::options::start_date::StartDate;
 use bench_test::{listing, text};
 use serde::de::DeserializeOwned;
 
@@ -276,7 +277,11 @@ pub(crate) fn write_spec(
         "# The values among which bench-cli tune or confirm chose the configurations to run; sweep.csv has the runs."
             .to_owned()
     };
-    let text = format!("{heading}\n{}{}", SpecFile::from(spec).to_toml()?, build.to_toml()?);
+    let date = match build.start_date.unwrap_or_default() {
+        StartDate::UNDATED => String::new(),
+        date => format!("start_date = \"{date}\"\n"),
+    };
+    let text = format!("{heading}\n{date}{}{}", SpecFile::from(spec).to_toml()?, build.to_toml()?);
     // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
     if fs::read_to_string(&path).is_ok_and(|there| there == text) {
         return Ok(());

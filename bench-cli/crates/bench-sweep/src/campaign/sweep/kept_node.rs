@@ -14,6 +14,7 @@ use std::{fs, io};
 
 use anyhow::bail;
 use bench_harness::settings::NodeCommand;
+use bench_test::options::start_date::StartDate;
 use bench_test::program::on_path;
 use bench_test::source::{Profile, Source};
 
@@ -107,6 +108,15 @@ impl KeptNode {
         let mut source = Source::open(build.recipe(path).expect("it has a source"), Profile::Release)?;
         source.select(&[], &table.vary)?;
         Ok(KeptNode::new(build, Some(source)))
+    }
+
+    /// Returns the state for runs of the same node that are no part of the sweep.
+    pub(super) fn for_other_folder(&self, start_date: StartDate) -> KeptNode {
+        let kept = self.source().map(|_| self.clone()).unwrap_or_default();
+        KeptNode {
+            build: Some(Build { start_date: Some(start_date), ..kept.build.unwrap_or_default() }),
+            ..kept
+        }
     }
 
     #[doc(hidden)]

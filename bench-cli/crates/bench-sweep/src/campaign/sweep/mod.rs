@@ -25,6 +25,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bench_test::options::engine::ClockKind;
+use bench_test::options::engine::EngineKind;
 use bench_test::runner::SIMULATOR_REVISION;
 
 pub use self::checks::ensure_runnable;
@@ -373,9 +374,14 @@ impl Prepared {
 fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow::Result<Vec<Job>> {
     // Derive names from the whole sweep, so that they do not depend on which runs are pending.
     let names = Names::among(&spec.outline()?);
+    let start_date = options.start_date();
     let job = |run: RunSpec| {
+        let mut node = options.node_command(&run)?;
+        if run.engine == EngineKind::Simulated {
+            start_date.apply_to(&mut node);
+        }
         Ok(Job {
-            node: options.node_command(&run)?,
+            node,
             name: names.run(&run),
             directory: options.directory.join(RUNS_FOLDER).join(names.directory(&run)),
             run,

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use bench_harness::settings::NodeCommand;
 use bench_test::options::engine::ClockKind;
+use bench_test::options::start_date::StartDate;
 
 use super::kept_node::KeptNode;
 use super::scheduler::Jobs;
@@ -115,6 +116,13 @@ impl Options {
             kept_node: KeptNode::default(),
             latest_start: None,
         })
+    }
+
+    /// Returns the date on which the sweep's simulated clocks start. A resumed sweep keeps its own.
+    pub(super) fn start_date(&self) -> StartDate {
+        let resumes = self.existing != Existing::Replace;
+        let stored = resumes.then(|| super::folder::build_in(&self.directory).start_date).flatten();
+        stored.or_else(|| self.kept_node.build.as_ref()?.start_date).unwrap_or_default()
     }
 
     /// Returns the command that starts a node of `run`, and fails if its program cannot exist.

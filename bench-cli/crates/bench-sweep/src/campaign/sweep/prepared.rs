@@ -17,6 +17,7 @@ use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{RunRecord, csv_file};
+use crate::spec::description::Build;
 use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// A sweep whose folder is prepared, and locked against other writers.
@@ -223,7 +224,8 @@ impl Prepared {
         folder::add_distributions(&mut records, directory);
         let build =
             options.kept_node.build.clone().or_else(|| (!replace).then(|| folder::build_in(directory)));
-        folder::write_spec(directory, &work.spec, &build.unwrap_or_default(), is_whole)?;
+        let build = Build { start_date: Some(options.start_date()), ..build.unwrap_or_default() };
+        folder::write_spec(directory, &work.spec, &build, is_whole)?;
         if let Some(asked) = &work.extension {
             extension::write(directory, asked)?;
         }

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_test::options::setting_table::SettingDef;
+use bench_test::options::start_date::StartDate;
 
 /// Returns `test` and the options for `settings`, without those that name the node.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
@@ -13,9 +14,10 @@ pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
     std::iter::once("test".to_owned()).chain(words).map(OsString::from).collect()
 }
 
-/// Returns `--bin PROGRAM`, followed by `--` and the node's arguments if it has any.
+/// Returns `--bin PROGRAM` and its start date, followed by `--` and the node's arguments if it has any.
 pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
     let mut args: Vec<OsString> = vec!["--bin".into(), node.bin.clone().into()];
+    args.extend(StartDate::of(node).differing_flag().into_iter().map(OsString::from));
     if !node.args.is_empty() {
         args.push("--".into());
         args.extend(node.args.iter().map(OsString::from));

@@ -12,6 +12,7 @@ use bench_test::config::DATA_VARIABLE;
 use bench_test::judge::Cause;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
+use bench_test::options::start_date::variables_of;
 use bench_test::process::orphans;
 use bench_test::program::PATH_WITHOUT_PYENV;
 use bench_test::store::maelstrom_log;
@@ -75,7 +76,7 @@ impl Engine {
         let words: Vec<String> = std::iter::once(program).chain(words).collect();
         // The run's directory does not exist yet, so use a temporary one.
         let data = needs_data_folder(run).then(|| format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
-        let variables = node.env.iter().map(|(name, value)| format!("{name}={}", shell::quote(value)));
+        let variables = variables_of(node).map(|(name, value)| format!("{name}={}", shell::quote(&value)));
         Some(data.into_iter().chain(variables).chain([shell::join(&words)]).collect::<Vec<_>>().join(" "))
     }
 
@@ -187,7 +188,7 @@ fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String
         std::path::absolute(directory.join(DATA_FOLDER)).unwrap_or_else(|_| directory.join(DATA_FOLDER));
     let data = needs_data_folder(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
     // The user's variables come last, so they can override the data directory.
-    data.into_iter().chain(node.env.iter().cloned()).collect()
+    data.into_iter().chain(variables_of(node)).collect()
 }
 
 /// Returns a wall-clock limit that only a hung run exceeds.

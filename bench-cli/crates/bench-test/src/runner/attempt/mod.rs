@@ -18,6 +18,7 @@ use simtime::{Machine, Schedule, Shortcut};
 
 use crate::config::TestConfig;
 use crate::options::engine::ClockKind;
+use crate::options::start_date::StartDate;
 use crate::program::directory::WorkingDirectory;
 use crate::store::Store;
 use crate::store::log::Log;
@@ -85,6 +86,7 @@ impl Testbed {
     fn new(spec: &TestConfig, precautions: Precautions) -> Testbed {
         let schedule = if precautions.is_lockstep { Schedule::Lockstep } else { Schedule::Parallel };
         let machine = Machine::new(schedule, crate::signals::has_arrived);
+        machine.set_start_date(StartDate::of(&spec.node).unix_seconds());
         machine.disable(precautions.is_stdin_blocking.then_some(Shortcut::GoStdin));
         machine.disable(Shortcut::all().filter(|_| precautions.has_no_shortcuts));
         Testbed {

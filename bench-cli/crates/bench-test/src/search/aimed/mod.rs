@@ -112,7 +112,7 @@ impl Explorer {
         let count = count - usize::from(!faults.is_empty());
         faults.extend((0..count).flat_map(|_| self.draw_faults(known, scale, rng, tactics)));
         let mut plan =
-            Plan { operations: Plan::generate_operations(settings, seed), faults, ..Plan::default() };
+            Plan { operations: Plan::generate_nonzero_operations(settings, seed), faults, ..Plan::default() };
         plan.sort();
         // Nodes that elect a leader carry on without the isolated one, and their timers make the wait expensive.
         let outage = (self.design(known) != Design::Leader)

@@ -127,7 +127,7 @@ impl Kernel {
         command.env_remove(shortcut::VARIABLE).env_remove(trace_folder::VARIABLE);
         obstacle::check_kernel().map_err(Error::NotSimulated)?;
         let watchdog = Watchdog::current().map_err(|error| Error::Start(error.into()))?;
-        let clock = Clock::new(options.now).map_err(Error::Start)?;
+        let clock = Clock::new(options.now, options.machine.start_date()).map_err(Error::Start)?;
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = options.machine.allows(Shortcut::GoStdin)
             && runtimes::is_known_go(command.get_program().as_ref());

@@ -16,7 +16,7 @@ use super::{Action, Call, Restart, SyscallError, SyscallResult, disk, fifo, unsu
 use crate::disk::Edit;
 use crate::machine::{Access, FileId};
 use crate::paths::Intent;
-use crate::platform::clock::{NEVER, REALTIME_OFFSET, SECOND};
+use crate::platform::clock::{NEVER, SECOND};
 use crate::platform::kernel::thread::Wait;
 use crate::platform::memory::Ptr;
 use crate::platform::{procfs, runtimes};
@@ -291,7 +291,7 @@ fn correct_times(call: &Call, file: FileId, modified: Timespec, times: &mut [Tim
     let mut is_any = false;
     for time in times.iter_mut().filter(|time| machine.is_since_boot(real(**time), real_time())) {
         *time = Timespec::from_nanos(
-            REALTIME_OFFSET + machine.modification_time(file, real(modified), call.now()),
+            machine.start_date() + machine.modification_time(file, real(modified), call.now()),
         );
         is_any = true;
     }

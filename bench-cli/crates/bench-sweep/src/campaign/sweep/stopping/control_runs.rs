@@ -77,7 +77,7 @@ fn execute(spec: &SweepSpec, runs: &[RunSpec], options: &Options) -> anyhow::Res
         jobs: options.jobs,
         programs: options.programs.clone(),
         stop: options.stop.clone(),
-        kept_node: options.kept_node.source().map(|_| options.kept_node.clone()).unwrap_or_default(),
+        kept_node: options.kept_node.for_other_folder(options.start_date()),
         ..Options::new(folder.path())?
     };
     let seed = Some(spec.first_run()?.seed_from(spec.seed));
