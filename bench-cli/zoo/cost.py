@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the processor time that soak needs for each bug of the zoos, on one core, and writes a CSV row for each search.
+"""Measures the processor time that soak needs for each bug of the zoo, on one core, and writes a CSV row for each search.
 
 Each bug gets searches from successive seeds until its seconds are spent. Its cost is all that time over the failures found."""
 
@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 
-from run import ZOO, ZOOS, Bug, bug_command, build, read_bugs
+from run import DEVELOPMENT_SETS, SETS, ZOO, Bug, bug_command, build_programs, read_bugs
 
 # Run N of a search has the seed of the search plus N.
 SEED_STEP = 100_000
@@ -35,6 +35,8 @@ class Search:
     shrink_seconds: float = 0
     # The entries of the smallest run, or 0 if shrinking did not end in time.
     entries: int = 0
+    # Bugs of different programs may have the same name.
+    program: str = ""
 
 
 def processor_seconds(pid: int) -> float:
@@ -44,7 +46,7 @@ def processor_seconds(pid: int) -> float:
 
 
 def search(options: argparse.Namespace, bug: Bug, program: Path, seed: int, seconds: float, shrink: float) -> Search:
-    result = Search(bug["name"], seed)
+    result = Search(bug["name"], seed, program=bug["program"])
     words = ["soak", "--jobs", "1", "--seed", str(seed), "--for", "1h"]
     words += [] if options.without is None else ["--without", *options.without]
     with tempfile.TemporaryDirectory() as folder, open(f"{folder}/log", "w") as log:
@@ -84,9 +86,9 @@ def searches(options: argparse.Namespace, bug: Bug, program: Path) -> Iterator[S
 
 
 def summarise(results: list[Search]) -> None:
-    by_bug: dict[str, list[Search]] = defaultdict(list)
+    by_bug: dict[tuple[str, str], list[Search]] = defaultdict(list)
     for result in results:
-        by_bug[result.bug].append(result)
+        by_bug[result.program, result.bug].append(result)
     # A bug that was never found counts as half found.
     costs = [sum(one.seconds for one in all) / max(sum(one.found for one in all), 0.5) for all in by_bug.values()]
     found = sum(any(one.found for one in all) for all in by_bug.values())
@@ -98,23 +100,23 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("bench_cli", type=lambda path: Path(path).resolve())
     parser.add_argument("names", nargs="*", help="only these bugs")
-    parser.add_argument("--zoo", action="append", help=f"a folder with a bugs.tsv; repeatable [default: {ZOOS}]")
+    parser.add_argument("--set", "--zoo", choices=SETS, action="append", help=f"repeatable [default: {', '.join(DEVELOPMENT_SETS)}]")
     parser.add_argument("--seconds", type=float, default=20, help="for finding each bug")
     parser.add_argument("--seeds", type=int, default=5, help="the most searches for each bug")
     parser.add_argument("--first-seed", type=int, default=0)
     parser.add_argument("--shrink", type=float, default=0, metavar="SECONDS", help="for shrinking each of the first two failures")
     parser.add_argument("--without", nargs="*", metavar="TACTIC", help="name the tactics of each failing run, and do not use these")
     options = parser.parse_intermixed_args()
+    bugs = read_bugs(options.set or DEVELOPMENT_SETS, options.names)
+    programs = build_programs(bugs, ZOO, options.bench_cli.parent / "zoo-builds")
     rows = csv.DictWriter(sys.stdout, [field.name for field in fields(Search)], lineterminator="\n")
     rows.writeheader()
     results = []
-    for sources in [ZOO / zoo for zoo in options.zoo or ZOOS]:
-        programs = build(sources, options.bench_cli.parent / sources.name, with_race_detector=False)
-        for bug in read_bugs(sources, options.names):
-            for result in searches(options, bug, programs[bug["language"]]):
-                rows.writerow(asdict(result))
-                sys.stdout.flush()
-                results.append(result)
+    for bug in bugs:
+        for result in searches(options, bug, programs[bug["program"]]):
+            rows.writerow(asdict(result))
+            sys.stdout.flush()
+            results.append(result)
     summarise(results)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how many of the bugs in the bugs.tsv of a zoo are found.
+"""Measures how many of the bugs in bugs.tsv are found.
 The nodes and their bugs were written by a language model that had not seen the search."""
 
 import argparse
@@ -15,7 +15,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ZOO = Path(__file__).resolve().parent
-ZOOS = [".", "more", "blind"]
+DEVELOPMENT_SETS = ["first", "more", "blind"]
+SETS = [*DEVELOPMENT_SETS, "unseen", "holdout", "third"]
 METHODS = {
     "soak": "search for each bug",
     "plans": "also check that each plan fails, even after two lines are inserted, and passes without the bug",
@@ -28,19 +29,29 @@ TEST_FLAGS = ["--concurrency", "2n", "--rate", "100", "--time-limit", "10", "--q
 Bug = dict[str, str]
 
 
-def build(sources: Path, folder: Path, with_race_detector: bool) -> dict[str, Path]:
-    """Returns the program of each language."""
-    go = folder / ("go-race" if with_race_detector else "go")
-    folder.mkdir(exist_ok=True)
-    subprocess.run(["go", "build", *["-race"] * with_race_detector, "-o", go], cwd=sources / "go", check=True)
-    if (sources / "rust").is_dir():
-        subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=sources / "rust", check=True)
-    return {"go": go, "rust": folder / "release" / sources.name, "python": sources / "python/main.py"}
+def build(sources: Path, folder: Path, with_race_detector: bool) -> Path:
+    """Builds the program in `sources` into `folder`, and returns its executable."""
+    if (sources / "go.mod").exists():
+        executable = folder / ("go-race" if with_race_detector else "go")
+        subprocess.run(["go", "build", *["-race"] * with_race_detector, "-o", executable], cwd=sources, check=True)
+        return executable
+    if (sources / "Cargo.toml").exists():
+        subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=sources, check=True)
+        return folder / "release" / re.findall(r'^name = "(.*)"', (sources / "Cargo.toml").read_text(), re.M)[0]
+    return sources / "main.py"
 
 
-def read_bugs(sources: Path, names: list[str]) -> list[Bug]:
-    with open(sources / "bugs.tsv", newline="") as file:
-        return [bug for bug in csv.DictReader(file, delimiter="\t") if bug["name"] in names or not names]
+def build_programs(bugs: list[Bug], zoo: Path, folder: Path, with_race_detector: bool = False) -> dict[str, Path]:
+    """Returns the executable of each program that `bugs` name."""
+    return {program: build(zoo / program, folder / program, with_race_detector) for program in sorted({bug["program"] for bug in bugs})}
+
+
+def read_bugs(sets: list[str], names: list[str]) -> list[Bug]:
+    with open(ZOO / "bugs.tsv", newline="") as file:
+        bugs = [bug for bug in csv.DictReader(file, delimiter="\t") if bug["set"] in sets]
+    if unknown := set(names) - {bug["name"] for bug in bugs}:
+        sys.exit(f"no bug {', '.join(sorted(unknown))} in the set {', '.join(sets)}; look it up in bugs.tsv, and add --set")
+    return [bug for bug in bugs if bug["name"] in names or not names]
 
 
 def bug_command(bench_cli: Path, words: list[str], bug: Bug, program: Path) -> list[str | Path]:
@@ -48,12 +59,12 @@ def bug_command(bench_cli: Path, words: list[str], bug: Bug, program: Path) -> l
     return [bench_cli, *words, "--bin", program, "-w", bug["workload"], *faults, *bug["flags"].split(), "--", bug["node"]]
 
 
-def build_edited(sources: Path, folder: Path) -> dict[str, Path]:
+def build_edited(bugs: list[Bug], folder: Path) -> dict[str, Path]:
     """Builds a copy in which each file begins with two more lines."""
-    copy = shutil.copytree(sources, folder / sources.name, ignore=shutil.ignore_patterns("target"), dirs_exist_ok=True)
+    copy = shutil.copytree(ZOO, folder / "sources", ignore=shutil.ignore_patterns("target"), dirs_exist_ok=True)
     for path in [*copy.rglob("*.go"), *copy.rglob("*.rs")]:
         path.write_text("\n\n" + path.read_text())
-    return build(copy, folder, with_race_detector=False)
+    return build_programs(bugs, copy, folder)
 
 
 def check_plan(options: argparse.Namespace, bug: Bug, output: str) -> str:
@@ -63,7 +74,7 @@ def check_plan(options: argparse.Namespace, bug: Bug, output: str) -> str:
         return "no plan"
     statuses = []
     for programs, name in [(options.programs, bug["name"]), (options.edited, bug["name"]), (options.programs, "")]:
-        command = [options.bench_cli, "test", "-q", "--replay", plan[1], "--bin", programs[bug["language"]], "--", bug["node"]]
+        command = [options.bench_cli, "test", "-q", "--replay", plan[1], "--bin", programs[bug["program"]], "--", bug["node"]]
         statuses.append(subprocess.run(command, cwd=options.store, env={**os.environ, "BUG": name}, capture_output=True).returncode)
     is_sound = statuses[0] == statuses[1] in (1, 255) and statuses[2] == 0
     return f"plan {'sound' if is_sound else 'UNSOUND'} {statuses}"
@@ -71,7 +82,7 @@ def check_plan(options: argparse.Namespace, bug: Bug, output: str) -> str:
 
 def run(options: argparse.Namespace, bug: Bug, words: list[str], name: str) -> tuple[int, str]:
     """Runs a command of bench-cli with the bug called `name`, and returns its exit status and output."""
-    command = bug_command(options.bench_cli, words, bug, options.programs[bug["language"]])
+    command = bug_command(options.bench_cli, words, bug, options.programs[bug["program"]])
     environment = {**os.environ, "BUG": name, "GORACE": "halt_on_error=1"}
     done = subprocess.run(command, cwd=options.store, env=environment, stdout=subprocess.PIPE, text=True)
     return done.returncode, done.stdout
@@ -111,18 +122,15 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=120, help="for each bug")
     parser.add_argument("--runs", type=int, default=1000, help="for each correct node")
     parser.add_argument("--jobs", type=int, default=1, help="bugs at a time")
-    parser.add_argument("--zoo", default=".", help="a folder with a bugs.tsv, such as more, blind, unseen, holdout or third")
-    for name in ZOOS[1:]:
-        parser.add_argument(f"--{name}", dest="zoo", action="store_const", const=name, help=argparse.SUPPRESS)
+    parser.add_argument("--set", "--zoo", choices=SETS, default="first", help="the bugs of this set [default: first]")
     options = parser.parse_intermixed_args()
-    sources = ZOO / options.zoo
-    folder = options.bench_cli.parent / sources.name
-    options.programs = build(sources, folder, options.method == "race")
-    if options.method == "plans":
-        options.edited = build_edited(sources, folder / "edited")
-    bugs = read_bugs(sources, options.names)
+    bugs = read_bugs([options.set], options.names)
     if options.method == "race":
-        bugs = [bug for bug in bugs if bug["language"] == "go"]
+        bugs = [bug for bug in bugs if bug["program"].startswith("go/")]
+    folder = options.bench_cli.parent / "zoo-builds"
+    options.programs = build_programs(bugs, ZOO, folder, options.method == "race")
+    if options.method == "plans":
+        options.edited = build_edited(bugs, folder / "edited")
     if options.method == "correct":
         # The last bug of a node has the most faults.
         bugs = list({bug["node"]: {**bug, "name": bug["node"]} for bug in bugs}.values())
@@ -131,7 +139,7 @@ def main() -> None:
     failures = 0
     with tempfile.TemporaryDirectory() as options.store, ThreadPoolExecutor(options.jobs) as pool:
         for bug, (has_failed, summary) in zip(bugs, pool.map(lambda bug: measure(options, bug), bugs)):
-            print(f"{bug['name']:26} {bug['language']:7} {summary}", flush=True)
+            print(f"{bug['name']:26} {bug['program']:17} {summary}", flush=True)
             failures += has_failed
     print(f"{failures} of {len(bugs)} failed.")
     sys.exit(options.method == "correct" and failures > 0)

@@ -1,4 +1,4 @@
-// Command more holds Maelstrom nodes. The first argument selects the node, BUG the planted bug.
+// Command zoo holds Maelstrom nodes. The first argument selects the node, BUG the planted bug.
 package main
 
 import (
@@ -17,7 +17,7 @@ func main() {
 		"wal":       newWAL,
 	}
 	if len(os.Args) < 2 || nodes[os.Args[1]] == nil {
-		log.Fatal("usage: more broadcast|counter|ids|kafka|wal")
+		log.Fatal("usage: zoo broadcast|counter|ids|kafka|wal")
 	}
 	serve(nodes[os.Args[1]])
 }

@@ -23,7 +23,7 @@ fn main() {
         Some("set") => node::run::<set::Set>(),
         Some("store") => node::run::<store::Store>(),
         _ => {
-            eprintln!("usage: blind backup|lease|set|store");
+            eprintln!("usage: zoo backup|lease|set|store");
             std::process::exit(2);
         }
     }

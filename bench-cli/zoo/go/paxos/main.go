@@ -1,4 +1,4 @@
-// Command blind runs one of several Maelstrom nodes. The first argument
+// Command zoo runs one of several Maelstrom nodes. The first argument
 // selects the node, and the environment variable BUG the active bug.
 package main
 
@@ -19,7 +19,7 @@ func main() {
 		"paxos":  newPaxos,
 	}
 	if len(os.Args) < 2 || nodes[os.Args[1]] == nil {
-		log.Fatal("usage: blind gossip|kafka|ids|paxos")
+		log.Fatal("usage: zoo gossip|kafka|ids|paxos")
 	}
 	run(nodes[os.Args[1]])
 }

@@ -20,7 +20,7 @@ fn main() {
         Some("root") => node::serve::<root::Root>(),
         Some("shards") => node::serve::<shards::Shards>(),
         _ => {
-            eprintln!("usage: more gset|locks|root|shards");
+            eprintln!("usage: zoo gset|locks|root|shards");
             process::exit(2);
         }
     }

@@ -1,4 +1,4 @@
-// Maelstrom nodes with optional bugs. The first argument selects the node, and $BUG one bug of ../bugs.tsv.
+// Maelstrom nodes with optional bugs. The first argument selects the node, and $BUG one bug of ../../bugs.tsv.
 package main
 
 import (

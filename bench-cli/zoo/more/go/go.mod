@@ -1,3 +1,0 @@
-module more
-
-go 1.19
