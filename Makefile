@@ -37,7 +37,7 @@ plot: ## Redraw plots and report: make plot OUT=results/NAME
 	$(if $(OUT),,$(error no sweep given; use make plot OUT=results/NAME))
 	$(QUICK) plot $(OUT)
 
-TEST := $(ONE_BUILD) $(CARGO) test --locked --workspace
+TEST := $(ONE_BUILD) $(CARGO) test --locked --workspace --no-fail-fast
 # More flags of cargo for the tests of simulated time. `.ci/run` makes an ordinary user run them.
 TRACER_TEST_FLAGS ?=
 
@@ -45,11 +45,12 @@ TRACER_TEST_FLAGS ?=
 .PHONY: test
 test: ## Run all tests but the slow statistical ones
 	$(TEST) --no-run
-	$(TEST) --lib --examples --test api --test it -- --test-threads=6 --skip simulated_time::
-	$(TEST) $(TRACER_TEST_FLAGS) --test it -- --test-threads=4 simulated_time::
-	$(TEST) $(TRACER_TEST_FLAGS) --test buffer --test kernel --test stalls --test waits -- --test-threads=4
-	$(TEST) --test real_time -- --test-threads=4
-	$(TEST) --doc
+	@bench-cli/tests/total.sh \
+		'$(TEST) --lib --examples --test api --test it -- --test-threads=6 --skip simulated_time::' \
+		'$(TEST) $(TRACER_TEST_FLAGS) --test it -- --test-threads=4 simulated_time::' \
+		'$(TEST) $(TRACER_TEST_FLAGS) --test buffer --test kernel --test stalls --test waits -- --test-threads=4' \
+		'$(TEST) --test real_time -- --test-threads=4' \
+		'$(TEST) --doc'
 
 # Such as aarch64-unknown-linux-gnu. The default is this machine.
 TARGET ?=
@@ -129,6 +130,10 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
+.PHONY: lint-scripts
+lint-scripts: ## Lint Python, Go, JavaScript and shell (needs ruff, mypy, shellcheck and Go)
+	.ci/lint-scripts
+
 # The bench-cli of another checkout to compare with, for example BASELINE=old/target/release/bench-cli.
 BASELINE ?=
 # A broadcast node to measure in place of the example in Go.
@@ -174,6 +179,11 @@ fuzz: ## Fuzz every parser for FUZZ_SECONDS each (needs cargo-fuzz)
 		$(CARGO) fuzz run $(FUZZ_FLAGS) $$target -- -max_total_time=$(FUZZ_SECONDS) -rss_limit_mb=2048 -timeout=10 \
 			-print_final_stats=1 || exit 1; \
 	done
+
+# CUSTOM_LIBFUZZER_PATH skips the build of libFuzzer, which needs a C++ compiler.
+.PHONY: check-fuzz
+check-fuzz: ## Type-check the fuzz targets
+	CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a $(CARGO) check --locked --manifest-path bench-cli/fuzz/Cargo.toml
 
 .PHONY: deny
 deny: ## Check the dependencies' licences and sources (needs cargo-deny)

@@ -24,7 +24,8 @@ jobs:
       - run: >-
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
           --target aarch64-unknown-linux-gnu
-      - run: make lint doc check-aarch64
+      - run: python3 -m venv ~/linters && ~/linters/bin/pip install -r .ci/linters.txt && echo ~/linters/bin >> "$GITHUB_PATH"
+      - run: make lint lint-scripts doc check-fuzz check-aarch64
 
   # All tests, with the latest Rust.
   linux:

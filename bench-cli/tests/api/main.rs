@@ -1,13 +1,7 @@
-//! Compiles the lists of public names of earlier releases: a name that no longer resolves fails the build.
-//! The list of 625f5d9 lacks the names that `CHANGELOG.md` lists as removed.
+//! Compiles the public names of earlier releases: a name that no longer resolves fails the build.
+//! Only the names that `CHANGELOG.md` lists as removed are missing. A release adds its new names to `names.rs`.
 
 #[rustfmt::skip]
-mod release_0feea638;
-#[rustfmt::skip]
-mod release_625f5d9;
-#[rustfmt::skip]
-mod release_6c873d1b;
-#[rustfmt::skip]
-mod release_9dda3ae2;
+mod names;
 mod types;
 mod wrappers;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::tool::require;
+use super::skip::require;
 
 /// Opens a page, and returns the DOM after its scripts have run, and the console messages.
 pub fn opened(chromium: &Path, url: &str) -> (String, Vec<String>) {
@@ -46,6 +46,6 @@ pub fn chromium() -> Option<PathBuf> {
     let found = std::env::split_paths(&path)
         .flat_map(|folder| names.map(|name| folder.join(name)))
         .find(|file| file.is_file());
-    require("Chromium", found.is_some());
+    require("Chromium (apt install chromium)", found.is_some());
     found
 }

@@ -1,6 +1,7 @@
 //! Helpers for the test binaries `it` and `real_time`.
 
 pub mod browser;
+mod skip;
 pub mod tool;
 
 use std::ffi::OsString;

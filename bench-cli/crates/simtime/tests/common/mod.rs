@@ -1,17 +1,20 @@
 //! Builds the programs that tests run.
 
+#[path = "../../../../tests/common/skip.rs"]
+mod skip;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
 
-/// Returns whether a tool is installed. `REQUIRE_TEST_TOOLS` makes a missing one a failure.
+/// Returns whether a tool is installed. Otherwise the test is reported as skipped.
 pub fn has(tool: &str) -> bool {
-    let is_found = Command::new(tool).arg("--version").output().is_ok();
-    assert!(is_found || std::env::var_os("REQUIRE_TEST_TOOLS").is_none(), "{tool} is missing");
-    if !is_found {
-        eprintln!("skipped, since {tool} is missing");
-    }
-    is_found
+    let needs = match tool {
+        "go" => "Go (apt install golang-go)",
+        "python3" => "Python (apt install python3)",
+        other => other,
+    };
+    skip::require(needs, Command::new(tool).arg("--version").output().is_ok())
 }
 
 /// Builds a position-independent Go executable. On x86-64 the linker alone can do that, whereas `go build
