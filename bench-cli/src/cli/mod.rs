@@ -63,9 +63,9 @@ pub use bench_test::flags::settings_args as settings;
 #[derive(Debug, Parser)]
 #[command(version, max_term_width = HELP_WIDTH, args_override_self = true, disable_help_subcommand = true)]
 #[command(after_help = "Examples:
+  bench-cli sweep --source . --challenge 3e
   bench-cli test --challenge 3b --bin ./my-node
   bench-cli soak --bin ./my-node -w kafka    # search for the run that breaks it
-  bench-cli sweep --engine simulated --name first
 
 Also: confirm, merge, parity, simulate, node, completions, man. \
 `bench-cli help` describes all commands.")]
@@ -76,17 +76,17 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    Sweep(Box<sweep::SweepArgs>),
+    Plot(plot::PlotArgs),
     /// Test a node as Maelstrom does, and explain what went wrong
     #[command(disable_help_flag = true)]
     Test,
+    Soak(Box<soak::SoakArgs>),
     Check(check::CheckCommand),
     Doctor(Box<doctor::DoctorArgs>),
-    Sweep(Box<sweep::SweepArgs>),
     Tune(Box<tune::TuneArgs>),
     Compare(compare::CompareArgs),
-    Plot(plot::PlotArgs),
     Import(import::ImportArgs),
-    Soak(Box<soak::SoakArgs>),
     Serve(serve::ServeArgs),
     #[command(hide = true)]
     Confirm(confirm::ConfirmArgs),

@@ -11,7 +11,10 @@ const REQUIRE_TOOLS: &str = "REQUIRE_TEST_TOOLS";
 /// If it is false and [`REQUIRE_TOOLS`] is set.
 pub fn require(needs: &str, is_available: bool) -> bool {
     if !is_available {
-        assert!(std::env::var_os(REQUIRE_TOOLS).is_none(), "{REQUIRE_TOOLS} is set, but this test lacks {needs}");
+        assert!(
+            std::env::var_os(REQUIRE_TOOLS).is_none(),
+            "{REQUIRE_TOOLS} is set, but this test lacks {needs}"
+        );
         let test = std::thread::current().name().unwrap_or("a-thread").to_owned();
         // Unlike `eprintln!`, this is not captured by the test harness. `total.sh` reads it.
         let _ = std::io::stderr().write_all(format!("skipped {test}, which needs {needs}\n").as_bytes());

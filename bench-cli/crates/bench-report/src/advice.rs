@@ -14,9 +14,7 @@ use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 
 pub use crate::compat::answers;
-
-/// The text shown instead of a recommendation if the node ignores its batch timeout.
-pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
+use crate::headlines::{NO_RECOMMENDATION, reservations};
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
@@ -118,7 +116,7 @@ impl Answer {
             Choice::Indifferent => vec![NO_RECOMMENDATION.to_owned()],
             _ => best(advice),
         };
-        findings.extend(crate::headlines::reservations(decision));
+        findings.extend(reservations(decision));
         findings.extend(
             contender.map(|one| format!("fewer messages, but undecided: {}", describe(&one.assessed))),
         );

@@ -7,8 +7,10 @@ use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 
-use crate::advice::NO_RECOMMENDATION;
 use crate::equation;
+
+/// The text shown instead of a recommendation if the node ignores its batch timeout.
+pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
 
 /// The most series whose lines are explained.
 const MAX_SERIES: usize = 3;

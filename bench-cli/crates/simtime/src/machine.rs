@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use crate::disk::FileId;
 use crate::disk::{Disk, LostChange, Unreachable};
 use crate::paths::{Intent, PathTable, PathUse};
 use crate::shortcut::{self, Shortcut};
@@ -57,9 +58,6 @@ struct Tables {
     programs: HashSet<usize>,
     first_poller: Option<usize>,
 }
-
-/// The device and inode number of a file.
-pub(crate) type FileId = (u64, u64);
 
 /// How a program uses a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -56,7 +56,7 @@ impl LimitArgs {
     /// Returns the limits to check `records` against. Limits given as flags take precedence over those in
     /// `spec`. If there are neither, the challenges' limits apply, provided that the runs use the challenges'
     /// settings.
-    pub fn for_runs(&self, records: &[RunRecord], spec: Option<&SweepSpec>) -> Vec<Limits> {
+    pub(crate) fn for_runs(&self, records: &[RunRecord], spec: Option<&SweepSpec>) -> Vec<Limits> {
         let given = self.given();
         let limits = match spec {
             _ if self.are_off || !given.is_empty() => given,

@@ -76,7 +76,7 @@ fn the_overview_names_all_commands_and_describes_the_main_ones() {
     let main: Vec<&str> = list.lines().map_while(|line| line.split_whitespace().next()).collect();
     assert_eq!(
         main,
-        ["test", "check", "doctor", "sweep", "tune", "compare", "plot", "import", "soak", "serve"]
+        ["sweep", "plot", "test", "soak", "check", "doctor", "tune", "compare", "import", "serve"]
     );
     for command in commands() {
         assert!(overview.contains(&command), "{command}");

@@ -14,6 +14,7 @@ use super::backend::{SvgBackend, to_pixels, to_units};
 use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, text_width};
 use super::shapes;
 use super::style::{GRID, INK, Look, MUTED};
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
@@ -365,6 +366,11 @@ pub(super) fn truncate(label: &str, width: f64) -> String {
         shown = kept.iter().collect::<String>() + "…";
     }
     shown
+}
+
+/// Returns the title of an axis of messages or of bytes.
+pub(super) fn cost_title(metric: &MetricDef) -> &'static str {
+    if metric == MetricDef::BYTES_PER_OP { "bytes/op (between nodes)" } else { MESSAGES }
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use plotters::style::{FontDesc, FontFamily, FontStyle, TextStyle};
 
 use super::backend::{MAX_COORDINATE, SvgBackend, to_units};
 use super::page::Page;
+pub use super::shapes::RADIUS;
 use super::shapes::{self, Element};
 use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
 use bench_test::output::markup::escape;
@@ -23,8 +24,6 @@ use bench_test::output::markup::escape;
 /// `(x, y)` in pixels from the top left corner.
 pub type Position = (f64, f64);
 
-/// The default radius of a marker.
-pub const RADIUS: f64 = 4.2;
 /// The radius of a tooltip's hover target.
 const NOTE_RADIUS: f64 = 6.0;
 

@@ -47,10 +47,6 @@ pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
     records.any(|record| MetricDef::BYTES_PER_OP.of(record).is_some_and(|bytes| bytes > 0.0))
 }
 
-pub(super) fn axis_title(metric: &MetricDef) -> &'static str {
-    if metric == MetricDef::BYTES_PER_OP { "bytes/op (between nodes)" } else { axes::MESSAGES }
-}
-
 /// Draws `metric`. `what` begins the title.
 fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
     let Content { series, limits, recommended, page } = content;
@@ -78,7 +74,7 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
     let limits = LimitLine::all(limits, metric, MUTED);
     let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
-    let y = y.titled(axis_title(metric));
+    let y = y.titled(axes::cost_title(metric));
     let entries = |panel: &Vec<MessageCurve<'_>>| {
         let curves = panel.iter().map(|curve| curve.entry(has_models));
         Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))

@@ -137,7 +137,7 @@ fn charts(curves: &[SweepCurve<'_>], metrics: &[&MetricDef]) -> Vec<(String, Axi
             (format!("{} {name}", metric.label), x.clone(), latencies.clone().titled(format!("{name} (ms)")))
         }
         false => {
-            let title = super::messages::axis_title(metric);
+            let title = super::axes::cost_title(metric);
             (metric.label.to_owned(), x.clone(), Axis::spanning(points(index).map(|at| at.1)).titled(title))
         }
     };

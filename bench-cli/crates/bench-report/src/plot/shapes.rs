@@ -11,8 +11,10 @@ use plotters::series::{DashedLineSeries, LineSeries};
 use plotters::style::{Color as _, RGBColor, ShapeStyle};
 
 use super::backend::{SvgBackend, to_units};
-use super::canvas::RADIUS;
 use super::style::{Colour, INK, Look, Marker, PALE, WHITE};
+
+/// The default radius of a marker.
+pub const RADIUS: f64 = 4.2;
 
 /// `(x, y)` in the coordinates of the chart or canvas that draws the element.
 pub(super) type Point = (f64, f64);

@@ -115,7 +115,7 @@ pub(super) fn draw(
     let limits = metrics.iter().flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour));
     let limits: Vec<LimitLine> = limits.filter(|line| line.value <= 1.25 * highest).collect();
     let (y_title, entries) = match metrics {
-        [ratio] if ratio.unit.is_empty() => (super::messages::axis_title(ratio).to_owned(), Vec::new()),
+        [ratio] if ratio.unit.is_empty() => (super::axes::cost_title(ratio).to_owned(), Vec::new()),
         _ => (
             format!("{} (ms)", Series::latency_name(series)),
             metrics.iter().map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label)).collect(),

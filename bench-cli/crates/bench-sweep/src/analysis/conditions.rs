@@ -3,7 +3,8 @@
 use bench_harness::settings::{LatencyDistribution, Settings};
 
 use crate::model::Cluster;
-use crate::record::{RunRecord, are_known};
+use crate::record::RunRecord;
+use crate::spec::run::are_known;
 
 /// A classification of a run's settings, strictest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

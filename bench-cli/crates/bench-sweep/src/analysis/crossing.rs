@@ -5,7 +5,7 @@ use std::fmt;
 use bench_test::options::durations::milliseconds;
 
 use super::advice::Advice;
-use super::conclusions::Fits;
+use super::fit::Fits;
 use super::{Fit, Metric, Series};
 use crate::record::Quantile;
 use crate::spec::Parameter;

@@ -16,6 +16,10 @@ use crate::stats::median::Spread;
 use crate::stats::misses::{self, Misses};
 use crate::stats::theil_sen::TheilSen;
 
+/// The line of each quantile of a series, or why it has none.
+#[doc(hidden)]
+pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
+
 /// The values on the horizontal axis to which lines are fitted, with both ends. Durations are in milliseconds.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -10,8 +10,8 @@ use bench_test::options::durations::milliseconds;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::caveat::{self, Caveat};
-use super::conclusions::{Curve, Fits};
 use super::fit::Fit;
+use super::fit::Fits;
 use super::series::Series;
 use crate::record::{MaybeMissing as _, Quantile, RunRecord};
 use crate::spec::{Node, Parameter};
@@ -44,7 +44,7 @@ impl fmt::Display for Warning {
 
 impl Warning {
     /// Returns all warnings, in this order: lost values, timing problems, bad fits, missing fits.
-    pub(super) fn all(series: &[Series<'_>], curves: &[Curve<'_>]) -> Vec<Warning> {
+    pub(super) fn all(series: &[Series<'_>], curves: &[(&Series<'_>, &Fits)]) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
         warnings.extend(Warning::of_nodes(series));
@@ -53,8 +53,7 @@ impl Warning {
             .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
         warnings.extend(Warning::unread_timeouts(series));
         let mut missing = Vec::new();
-        for curve in curves.iter().filter(|curve| !is_flat(curve.series())) {
-            let (series, lines) = (curve.series(), curve.fits());
+        for &(series, lines) in curves.iter().filter(|(series, _)| !is_flat(series)) {
             warnings.extend(Warning::misfit(series, lines));
             let varying = lines.iter().filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
             let varying = varying.filter(|(quantile, _)| !series.lacks(*quantile));

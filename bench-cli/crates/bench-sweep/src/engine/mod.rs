@@ -4,7 +4,6 @@
 //! [`bench_test::runner`], in real or simulated time). [`in_process`] simulates the bundled node in this
 //! process. [`programs`] finds the executables to spawn, and [`locate`] finds Maelstrom.
 
-mod backend;
 pub mod child;
 pub mod in_process;
 mod jvm;
@@ -24,11 +23,11 @@ use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::parallel::cores;
 use tokio::sync::mpsc;
 
-pub use self::backend::Backend;
 use self::locate::Launcher;
 use self::programs::Programs;
 use crate::record::{Distribution, Load, Outcome, Status};
 use crate::spec::RunSpec;
+pub use crate::spec::backend::Backend;
 use crate::supervise::stop::StopSignal;
 
 /// A run to execute.

@@ -6,7 +6,8 @@ use csv::StringRecord;
 
 use super::columns::{Column, TIME, all, blank};
 use super::table::Table;
-use super::{RunRecord, UNKNOWN_NODE_COUNT, localized, parameter_columns};
+use super::{RunRecord, localized, parameter_columns};
+use crate::spec::run::UNKNOWN_NODE_COUNT;
 
 /// The columns of side tables that files of earlier releases lack. Their fields then count as empty.
 const OPTIONAL: [&str; 1] = ["last_wait_ms"];

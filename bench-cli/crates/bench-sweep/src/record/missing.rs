@@ -5,16 +5,7 @@
 
 use std::time::Duration;
 
-use bench_harness::settings::Settings;
-
 use super::{Metrics, StableLatencies};
-
-/// The node count that marks all settings but the workload as unknown. No run has so few nodes.
-pub(crate) const UNKNOWN_NODE_COUNT: usize = 0;
-
-pub(crate) fn are_known(settings: &Settings) -> bool {
-    settings.node_count != UNKNOWN_NODE_COUNT
-}
 
 pub(crate) trait MaybeMissing: Copy + PartialEq {
     const MISSING: Self;

@@ -40,9 +40,9 @@ use jiff::Timestamp;
 use node::StrategyKind;
 
 pub(crate) use self::load::Load;
-pub(crate) use self::missing::{MaybeMissing, UNKNOWN_NODE_COUNT, are_known};
-use crate::engine::Backend;
+pub(crate) use self::missing::MaybeMissing;
 use crate::spec::RunSpec;
+use crate::spec::backend::Backend;
 pub use bench_harness::checker::Validity;
 pub use distribution::Distribution;
 pub use results::Metrics;

@@ -9,10 +9,9 @@ use std::str::FromStr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::spec::run::are_known;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
-
-use crate::record::are_known;
 
 /// The flag for a limit on bytes. Other programs build [`Limits`], so it cannot get a field, and has this flag with
 /// its value as its name instead.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`sweep`] | a sweep: engine, node, grid of parameters, repetitions, seed, limits |
 //! | [`run`], [`shard`] | a single run; the subset of runs for one of several machines |
+//! | `backend` | the mechanism that an engine uses for a node |
 //! | `sample`, `seed` | a space-filling subset of a grid; the seed of a run |
 //! | [`mod@file`] | the keys of `sweep.toml`, and their defaults |
 //! | `description` | how flags are laid over a stored sweep; the build command |
@@ -15,6 +16,7 @@
 //!
 //! Settings, values and the syntax of lists are defined in [`bench_test::options`].
 
+pub(crate) mod backend;
 pub mod command;
 #[doc(hidden)]
 pub mod description;

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use crate::engine::Backend;
-use crate::record::{UNKNOWN_NODE_COUNT, are_known};
+use crate::spec::backend::Backend;
 use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
@@ -126,4 +125,11 @@ impl RunSpec {
             self.batch_timeout_ms().map(|ms| (BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
         batch_timeout.into_iter().chain(self.env.iter().cloned()).collect()
     }
+}
+
+/// The node count that marks all settings but the workload as unknown. No run has so few nodes.
+pub(crate) const UNKNOWN_NODE_COUNT: usize = 0;
+
+pub(crate) fn are_known(settings: &Settings) -> bool {
+    settings.node_count != UNKNOWN_NODE_COUNT
 }

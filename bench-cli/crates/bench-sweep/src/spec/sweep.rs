@@ -18,7 +18,7 @@ use super::parameter::{Parameter, did_you_mean};
 use super::run::RunSpec;
 use super::sample::{coordinates, sample};
 use super::template::{ArgsTemplate, EnvTemplate};
-use crate::engine::Backend;
+use crate::spec::backend::Backend;
 
 /// A complete description of a sweep, which determines its runs and their seeds.
 #[derive(Clone, Debug, PartialEq)]

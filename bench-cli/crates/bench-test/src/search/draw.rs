@@ -8,15 +8,13 @@ use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Se
 
 use super::Trial;
 use super::candidate::Candidate;
+use super::explorer::CHEAP_RUNS;
 use super::explorer::Explorer;
 use super::knowledge::Knowledge;
 use super::strategy::{Spending, Strategy};
 use super::tactics::Tactics;
 use crate::challenge::{Challenge, Stage};
 
-/// The number of runs before the full tests, since a challenge's own run can cost as much as a hundred others. Their
-/// latency is at most the challenge's, so that a failure at that latency is found first.
-pub(super) const CHEAP_RUNS: u64 = 32;
 const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 impl Explorer {

@@ -13,7 +13,6 @@ use simtime::Coverage;
 
 use super::candidate::Candidate;
 use super::coverage::LineCoverage;
-use super::draw::CHEAP_RUNS;
 use super::knowledge::Knowledge;
 use super::ledger::Ledger;
 use super::{FailedTrial, Failure, Search, SearchStage, ShrunkFailure};
@@ -23,6 +22,10 @@ use crate::options::engine::ClockKind;
 use crate::runner::Repetition;
 use crate::signals::CaughtSignals;
 use crate::suite::RunReport;
+
+/// The number of runs before the full tests, since a challenge's own run can cost as much as a hundred others. Their
+/// latency is at most the challenge's, so that a failure at that latency is found first.
+pub(super) const CHEAP_RUNS: u64 = 32;
 
 /// The runs that shrinking may take, and the number of messages that count as one more run.
 const SHRINK_BUDGET: (u64, usize) = (3_000, 2_000);

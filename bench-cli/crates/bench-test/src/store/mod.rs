@@ -4,6 +4,7 @@
 //! has no results. [`net_journal`] reads the messages that Maelstrom recorded.
 
 pub mod abort;
+#[doc(hidden)]
 pub mod invocation;
 pub mod journal;
 pub mod log;

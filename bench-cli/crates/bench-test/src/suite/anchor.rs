@@ -6,10 +6,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bench_harness::schedule::{Plan, PlannedStall};
+use bench_harness::schedule::Plan;
 use simtime::{Coverage, Location, Site, StallEvent};
 
 use super::TestCase;
+use super::unverified::moved;
 use super::unverified::{self, Guesses};
 use crate::config::{TestConfig, Verbosity};
 use crate::program::folder::temporary_folder;
@@ -215,18 +216,6 @@ fn places_around(sites: &[Site], location: &Location) -> Vec<Location> {
         sites.iter().filter_map(|site| Some((number(site).filter(|number| *number <= line)?, site)));
     let Some((_, nearest)) = nearest.max_by_key(|(number, _)| *number) else { return Vec::new() };
     places(sites, location, |site| site.function == nearest.function && number(site).is_some())
-}
-
-/// Returns `plan` with each stall at the locations that `targets` has for it.
-pub(super) fn moved(plan: &Plan, targets: &BTreeMap<Location, Vec<Location>>) -> Plan {
-    let follow = |stall: &PlannedStall| match stall.location.parse().ok().and_then(|from| targets.get(&from))
-    {
-        Some(all) => {
-            all.iter().map(|to| PlannedStall { location: to.to_string(), ..stall.clone() }).collect()
-        }
-        None => vec![stall.clone()],
-    };
-    Plan { stalls: plan.stalls.iter().flat_map(follow).collect(), ..plan.clone() }
 }
 
 /// Moves the stalls of a case's plan to where their lines are now. Returns warnings, or why the plan is stale.

@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bench_harness::schedule::Plan;
+use bench_harness::schedule::{Plan, PlannedStall};
 use simtime::Location;
 
 use super::TestCase;
-use super::anchor::moved;
 use crate::config::{TestConfig, Verbosity};
 use crate::judge::{Cause, Finding, judge};
 use crate::parallel::{cores, in_parallel};
@@ -93,6 +92,18 @@ fn fails(case: &TestCase, plan: &Arc<Plan>) -> bool {
     };
     let run = runner::execute(&config, &control, &mut |_| ());
     !judge(&case.evidence(&run), case.policy()).failures().is_empty()
+}
+
+/// Returns `plan` with each stall at the locations that `targets` has for it.
+pub(super) fn moved(plan: &Plan, targets: &BTreeMap<Location, Vec<Location>>) -> Plan {
+    let follow = |stall: &PlannedStall| match stall.location.parse().ok().and_then(|from| targets.get(&from))
+    {
+        Some(all) => {
+            all.iter().map(|to| PlannedStall { location: to.to_string(), ..stall.clone() }).collect()
+        }
+        None => vec![stall.clone()],
+    };
+    Plan { stalls: plan.stalls.iter().flat_map(follow).collect(), ..plan.clone() }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use super::content::Content;
 use super::file::TrackedFile;
 use super::image::Image;
 use super::{Disk, id};
-use crate::machine::FileId;
+use crate::disk::FileId;
 
 /// What one program has changed since its last sync.
 #[derive(Default)]

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use super::journal::{Entry, Metadata};
 use super::{Dice, Disk, Side, Unreachable, id, image};
-use crate::machine::FileId;
+use crate::disk::FileId;
 
 /// A change that a power loss has lost or torn.
 #[derive(Clone, Debug)]

@@ -29,7 +29,9 @@ use self::content::{Change, Content};
 use self::file::TrackedFile;
 use self::journal::{Entry, Journal, Metadata};
 pub use self::loss::LostChange;
-use crate::machine::FileId;
+
+/// The device and inode number of a file.
+pub(crate) type FileId = (u64, u64);
 
 /// Why a power loss left the unsynced changes of a file as they were.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

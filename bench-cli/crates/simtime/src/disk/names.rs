@@ -7,7 +7,7 @@ use super::content::Content;
 use super::file::TrackedFile;
 use super::journal::{Metadata, Removed};
 use super::{Disk, Side, id, real_path};
-use crate::machine::FileId;
+use crate::disk::FileId;
 
 /// A directory entry, as it was before the call that removes or replaces it.
 pub(crate) struct Doomed {

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use nix::unistd::Pid;
 
 use super::syscall::types::Sigset;
-use crate::machine::FileId;
+use crate::disk::FileId;
 
 /// The state of a thread in the real kernel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,12 +3,10 @@
 use std::collections::HashMap;
 
 use crate::analysis::advice::Verdict;
+use crate::analysis::fit::Fits;
 use crate::analysis::series::Point;
 use crate::analysis::{Fit, FitError, FitRange, Series, breakdown};
 use crate::record::{Quantile, RunRecord};
-
-/// The line of each quantile of a series, or why it has none.
-pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {

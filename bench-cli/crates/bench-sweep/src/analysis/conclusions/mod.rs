@@ -17,10 +17,11 @@ mod tests;
 
 use std::cell::OnceCell;
 
-pub use self::curve::{Curve, Fits, Row};
+pub use self::curve::{Curve, Row};
 pub use self::decision::{Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
 pub use self::scenario::Scenario;
 use super::effects::Effects;
+pub use super::fit::Fits;
 use super::pareto::{self, Standing};
 use super::{Conditions, FitRange, Series, Warning};
 use crate::record::RunRecord;
@@ -98,7 +99,10 @@ impl<'a> Conclusions<'a> {
         Conclusions {
             records: &[],
             limits: limits.iter().map(|limits| limits.at(settings())).collect(),
-            warnings: Warning::all(&series, &curves),
+            warnings: Warning::all(
+                &series,
+                &curves.iter().map(|one| (one.series(), one.fits())).collect::<Vec<_>>(),
+            ),
             by_default_axis: series.clone(),
             series,
             on_words: None,

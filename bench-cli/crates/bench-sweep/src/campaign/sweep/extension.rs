@@ -5,16 +5,12 @@
 //! the grid that must be complete for the sweep to be finished.
 
 use std::path::Path;
-use std::{fs, io};
 
-use anyhow::Context as _;
-
-use super::{folder, resume};
+use super::folder::{self, EXTENSION_FILE};
+use super::resume;
 use crate::record::RunRecord;
 use crate::spec::SweepSpec;
 use crate::spec::file::SpecFile;
-
-pub(super) const EXTENSION_FILE: &str = "extension.toml";
 
 /// Reads the extension of the sweep in `directory`. Returns `None` if all runs of `sweep.toml` were asked for.
 ///
@@ -54,12 +50,4 @@ pub(super) fn write(directory: &Path, extension: &SweepSpec) -> anyhow::Result<(
     let heading = "# The runs with which this sweep was last extended; sweep.toml has all its values.";
     let text = format!("{heading}\n{}", SpecFile::from(extension).to_toml()?);
     folder::replace_file(&directory.join(EXTENSION_FILE), &text)
-}
-
-pub(super) fn remove(directory: &Path) -> anyhow::Result<()> {
-    let path = directory.join(EXTENSION_FILE);
-    match fs::remove_file(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed.with_context(|| format!("cannot remove {}", path.display())),
-    }
 }

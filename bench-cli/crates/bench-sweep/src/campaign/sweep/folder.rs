@@ -12,7 +12,6 @@ use bench_test::options::start_date::StartDate;
 use bench_test::{listing, text};
 use serde::de::DeserializeOwned;
 
-use super::extension::{self, EXTENSION_FILE};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::Rows;
 use crate::record::{ROUTES_FILE, RunRecord, csv_file, distribution};
@@ -21,8 +20,18 @@ use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::shard::Shard;
 
+fn remove_extension(directory: &Path) -> anyhow::Result<()> {
+    let path = directory.join(EXTENSION_FILE);
+    match fs::remove_file(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.with_context(|| format!("cannot remove {}", path.display())),
+    }
+}
+
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
+/// The file that records which runs were asked for when a sweep was extended.
+pub(super) const EXTENSION_FILE: &str = "extension.toml";
 /// The file that holds a sweep's records.
 pub const CSV_FILE: &str = "sweep.csv";
 /// The subfolder that holds one directory per run.
@@ -260,14 +269,14 @@ pub(super) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
 }
 
 /// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
-/// grid, false if `tune` chooses runs from it. Removes the [`extension`] of the previous spec.
+/// grid, false if `tune` chooses runs from it. Removes the [`EXTENSION_FILE`] of the previous spec.
 pub(crate) fn write_spec(
     folder: &Path,
     spec: &SweepSpec,
     build: &Build,
     is_whole: bool,
 ) -> anyhow::Result<()> {
-    extension::remove(folder)?;
+    remove_extension(folder)?;
     let path = folder.join(SPEC_FILE);
     let heading = if is_whole {
         format!(

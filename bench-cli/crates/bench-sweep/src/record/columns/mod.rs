@@ -16,7 +16,8 @@ use bench_test::options::value::Value;
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
 use super::parameter_columns::ParameterColumns;
-use super::{MaybeMissing as _, Measured, RunRecord, UNKNOWN_NODE_COUNT};
+use super::{MaybeMissing as _, Measured, RunRecord};
+use crate::spec::run::UNKNOWN_NODE_COUNT;
 use crate::spec::{Node, RunSpec};
 
 /// The unit of timestamp columns.

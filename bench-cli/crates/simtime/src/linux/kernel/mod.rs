@@ -47,7 +47,7 @@ use super::syscall_buffer::SyscallBuffer;
 use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{descriptor, obstacle, runtimes, scm_rights, sys};
-use crate::machine::FileId;
+use crate::disk::FileId;
 use crate::{Error, Options, Shortcut, StallEvent, shortcut, trace_folder};
 
 /// The simulated kernel of one program.

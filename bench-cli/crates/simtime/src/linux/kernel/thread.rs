@@ -3,7 +3,7 @@
 use nix::unistd::Pid;
 
 use super::polling::PollCount;
-use crate::machine::FileId;
+use crate::disk::FileId;
 use crate::platform::arch::Registers;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::Watch;

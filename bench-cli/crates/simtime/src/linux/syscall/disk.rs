@@ -10,8 +10,8 @@ use syscalls::Sysno;
 
 use super::file::{count_output, resolve};
 use super::{Action, Call, SyscallResult};
+use crate::disk::FileId;
 use crate::disk::{Disk, Edit};
-use crate::machine::FileId;
 use crate::platform::memory::Ptr;
 use crate::platform::procfs;
 

@@ -9,7 +9,7 @@ use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use syscalls::Sysno;
 
 use super::{Action, Call, Restart, SyscallError, SyscallResult, unsupported};
-use crate::machine::FileId;
+use crate::disk::FileId;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::{self, errno};
 use crate::platform::kernel::thread::Wait;
