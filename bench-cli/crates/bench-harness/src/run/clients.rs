@@ -16,8 +16,8 @@ pub(super) struct Client {
     is_open: bool,
     next_msg_id: u64,
     waiting_for: Option<PendingRequest>,
-    /// The last request that timed out.
-    expired: Option<PendingRequest>,
+    /// The requests that timed out. A paused node may answer all of them, in any order.
+    expired: Vec<PendingRequest>,
     /// The number of messages that arrived while no request was outstanding. The next request discards them.
     unread: u64,
 }
@@ -60,7 +60,7 @@ impl<P: Payload> Run<P> {
             is_open: true,
             next_msg_id: 1,
             waiting_for: None,
-            expired: None,
+            expired: Vec::new(),
             unread: 0,
         });
         ClientId(self.clients.len() as u32 - 1)
@@ -73,7 +73,7 @@ impl<P: Payload> Run<P> {
     /// Stops waiting for the reply to a client's outstanding request, if it has one.
     pub(super) fn abandon_request(&mut self, client: ClientId) {
         let client = &mut self.clients[client.0 as usize];
-        client.expired = client.waiting_for.take().or(client.expired);
+        client.expired.extend(client.waiting_for.take());
     }
 
     /// Returns the index of the thread that owns `client`. Returns `None` if the client is unknown, or is
@@ -135,7 +135,7 @@ impl<P: Payload> Run<P> {
             let client = &mut self.clients[timeout.client.0 as usize];
             let owner = client.owner;
             let Some(call) = client.waiting_for.take() else { continue };
-            client.expired = Some(call);
+            client.expired.push(call);
             match owner {
                 Owner::Init(node) | Owner::Setup(node) => self.fail(SetupError::Silent {
                     node: self.names[node.index()].clone(),
@@ -163,7 +163,7 @@ impl<P: Payload> Run<P> {
             return Ok(());
         }
         if !client.is_open {
-            let late = client.expired.filter(|call| payload.in_reply_to() == Some(call.msg_id));
+            let late = client.expired.iter().find(|call| payload.in_reply_to() == Some(call.msg_id));
             let late = late.map(|call| Undeliverable::Late { request: call.kind, timeout });
             return Err(late.unwrap_or(Undeliverable::NoClient(dest)));
         }

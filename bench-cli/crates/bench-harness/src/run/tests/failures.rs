@@ -84,11 +84,17 @@ fn an_answer_is_late_if_its_client_has_left_after_the_time_out() {
     let client = run.open_client(Owner::Thread(0));
     run.call(now, client, node, "read", |msg_id| Message::request(&Call::plain("read"), msg_id));
     run.expire(now + ms(5_000));
+    // A failed read keeps its client, whose next request can time out too.
+    run.call(now + ms(5_000), client, node, "broadcast", |id| {
+        Message::request(&Call::plain("broadcast"), id)
+    });
+    run.abandon_request(client);
     run.close_client(client);
     let mut answer = |to| {
         let answer = Message::Answer { to, reply: Reply::Done(None) };
         run.handle_message(now + ms(6_000), Address::Node(node), Address::Client(client), answer)
     };
     assert_eq!(answer(1), Err(Undeliverable::Late { request: "read", timeout: ms(5_000) }));
-    assert_eq!(answer(2), Err(Undeliverable::NoClient(client)));
+    assert_eq!(answer(2), Err(Undeliverable::Late { request: "broadcast", timeout: ms(5_000) }));
+    assert_eq!(answer(3), Err(Undeliverable::NoClient(client)));
 }
