@@ -74,14 +74,17 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
 #[test]
 fn a_flood_on_stderr_fills_neither_memory_nor_disk() {
     let place = Place::new();
-    let node = "#!/bin/sh\nread -r line\nhead -c 70000000 /dev/zero >&2\nhead -c 1000000 /dev/zero | tr '\\0' '\\n' >&2\n\
+    // The flood follows `init`, whose deadline a busy machine would miss.
+    let node = "#!/bin/sh\nread -r line\n\
+                echo '{\"src\":\"n0\",\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}'\n\
+                head -c 70000000 /dev/zero >&2\nhead -c 1000000 /dev/zero | tr '\\0' '\\n' >&2\n\
                 echo the end >&2\nexit 4\n";
     program(&place.path("floods"), node);
     let output = Command::new("sh")
         // Limits the address space, in kB.
         .args(["-c", "ulimit -v 300000 2>/dev/null; exec \"$0\" \"$@\""])
         .arg(place.bench(&[]).get_program())
-        .args(["test", "-w", "broadcast", "--node-count", "1", "--time-limit", "1", "--bin", "floods"])
+        .args(["test", "-w", "echo", "--node-count", "1", "--time-limit", "300", "--bin", "floods"])
         .current_dir(place.0.path())
         .stdin(Stdio::null())
         .output()

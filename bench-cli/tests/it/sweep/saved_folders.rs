@@ -181,10 +181,38 @@ fn no_column_and_no_json_field_of_a_stored_sweep_moves() {
     }
 }
 
+/// The format with `last_wait_ms`, `verdict.json` and `benchmark.json`. `run` is the store of one of its runs.
+#[test]
+fn a_sweep_without_bytes_opens_whole_and_resumes() {
+    let place = sweep_of("last-wait");
+    let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
+    let merged = bench(place.0.path(), "merge new out --format json,benchmark");
+    assert!(done(&merged).contains("2 of 2 runs") && stderr(&merged).is_empty(), "{}", stderr(&merged));
+    assert_eq!(records(&place.path("new")).len(), 2);
+    for row in read("out/routes.csv").lines() {
+        assert!(read("new/routes.csv").contains(row), "{row}");
+    }
+    let entries = |name: &str| serde_json::from_str::<Vec<Json>>(&read(name)).unwrap();
+    let now = entries("new/benchmark.json");
+    assert!(entries("out/benchmark.json").iter().all(|entry| now.contains(entry)), "{now:#?}");
+    let checked = bench(place.0.path(), "check out/run");
+    assert!(checked.status.success() && stderr(&checked).contains("0.39 msgs/op"), "{}", stderr(&checked));
+
+    #[cfg(simulated)]
+    if has(Tool::Python) {
+        fs::copy(fixtures().join("sweeps/61-columns/node.py"), place.path("node.py")).unwrap();
+        let before = records(&place.path("out"));
+        done(&bench(place.0.path(), "sweep --spec out --out out --batch-timeout 50,100,200"));
+        let after = records(&place.path("out"));
+        assert!(after.len() == 3 && after[..2] == before, "{after:#?}");
+        assert!(!read("out/sweep.toml").contains("start_date"));
+    }
+}
+
 #[test]
 fn the_columns_of_every_earlier_release_keep_their_positions() {
     let header = columns::header(&ParameterColumns::default());
-    for folder in ["45-columns", "49-columns", "59-columns", "shards/1-of-2"] {
+    for folder in ["45-columns", "49-columns", "59-columns", "last-wait", "shards/1-of-2"] {
         let text = fs::read_to_string(fixtures().join("sweeps").join(folder).join("sweep.csv")).unwrap();
         assert!(header.starts_with(&format!("{},", text.lines().next().unwrap())), "{folder}");
     }
