@@ -66,7 +66,8 @@ impl Circumstance {
             Circumstance::SmallRun => matches!(cause, NeverSucceeded | NoFinalRead | Undecided),
             Circumstance::UnknownNodes | Circumstance::MessageLoss => matches!(cause, MissingValues),
             Circumstance::BusyMachine => is_timeout,
-            Circumstance::Pause | Circumstance::SlowNetwork => is_absence,
+            Circumstance::Pause => is_absence,
+            Circumstance::SlowNetwork => is_absence || is_silence,
             Circumstance::NoLivenessCheck => is_silence,
             Circumstance::RepeatedRequests => matches!(cause, BrokeAfterRun),
             Circumstance::Polling => {

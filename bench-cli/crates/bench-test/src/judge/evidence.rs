@@ -41,11 +41,14 @@ impl Evidence {
         self
     }
 
-    /// Returns the findings, each with the lightest circumstance that explains it.
+    /// Returns the findings, each with the lightest circumstance that explains it. A slow network is the least specific.
     pub fn weighed(&self) -> Findings {
         let weigh = |finding: &Finding| {
             let explaining = self.circumstances.iter().copied().filter(|one| one.explains(&finding.cause));
-            match finding.doubt.or(explaining.min_by_key(|one| one.weight())) {
+            match finding
+                .doubt
+                .or(explaining.min_by_key(|one| (one.weight(), *one == Circumstance::SlowNetwork)))
+            {
                 None => finding.clone(),
                 doubt => Finding { class: Class::Inconclusive, doubt, ..finding.clone() },
             }

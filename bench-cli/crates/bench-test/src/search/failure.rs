@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use bench_harness::address::Address;
 use bench_harness::checker::Stats;
-
-use bench_harness::history::{Op, OpType};
+use bench_harness::history::{History, Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::Plan;
@@ -47,12 +47,25 @@ pub struct Failure {
     pub(super) report: Option<Arc<RunReport>>,
 }
 
-/// Returns whether the run may have failed only because it ended too soon. That is the case if a set workload
-/// still had messages in flight at the end, or if the journal is incomplete (for example after a late reply).
+/// Returns whether the run may have failed only because its network was slow. That is the case if a set workload
+/// still had messages in flight at the end, if the journal is incomplete (for example after a late reply), or if a node
+/// kept calling a service.
 fn needs_more_time(run: &TestResult) -> bool {
     let is_on_its_way = |message: &Message| message.lost.is_some_and(|(_, why)| why == Loss::Ended);
     !run.journal.is_complete()
         || run.history.workload().is_set() && run.journal.messages().iter().any(is_on_its_way)
+        || keeps_calling_a_service(&run.history, run.journal.messages())
+}
+
+/// Returns whether a node still called a service in the second half of a final request that timed out, as it does if
+/// its own timeout is shorter than the round trip.
+fn keeps_calling_a_service(history: &History, messages: &[Message]) -> bool {
+    history.events().iter().rfind(|event| event.is_time_out()).is_some_and(|timeout| {
+        let late = history.began(timeout.invocation).midpoint(timeout.time)..=timeout.time;
+        let is_call =
+            |message: &Message| matches!(message.dest, Address::Service(_)) && late.contains(&message.sent);
+        timeout.is_final && messages.iter().any(is_call)
+    })
 }
 
 /// If a type of operation is invoked this many times and never succeeds, the search reports a failure instead
@@ -191,5 +204,30 @@ impl Failure {
         };
         other.causes.first().is_some_and(|first| self.causes.contains(first))
             || is_lost_write(self) && is_lost_write(other)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::address::NodeId;
+    use bench_harness::history::file::read_edn_of;
+
+    use super::*;
+
+    #[test]
+    fn a_node_that_retries_a_service_differs_from_one_that_hangs_after_its_call() {
+        let events = "{:index 0, :time 0, :type :invoke, :process 0, :f :read, :value nil, :final? true}\n\
+                      {:index 1, :time 5000, :type :fail, :process 0, :f :read, :value nil, :final? true, :error :net-timeout}";
+        let history = read_edn_of(events, WorkloadKind::GCounter).unwrap();
+        let sent_to = |dest, sent| {
+            let body = "{}".into();
+            let message =
+                Message { src: NodeId(0), dest, sent, delivered: None, lost: None, body, reply: None };
+            keeps_calling_a_service(&history, &[message])
+        };
+        let service = Address::Service("lin-kv".parse().unwrap());
+        assert!(sent_to(service, 4_800));
+        assert!(!sent_to(service, 300));
+        assert!(!sent_to(Address::Node(NodeId(1)), 4_800));
     }
 }
