@@ -82,6 +82,21 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
 }
 
 #[test]
+fn the_default_timeouts_include_the_one_in_the_source() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = python_node();
+    for (seconds, runs, own) in
+        [("0.07", "14 runs", "--batch-timeout 70ms"), ("0.3", "12 runs", "--batch-timeout 300ms")]
+    {
+        fs::write(place.path("tuning.py"), format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\n")).unwrap();
+        let said = says(&place, &format!("sweep --source . {SMALL} --vary WINDOW --dry-run"), 0, runs);
+        assert!(said.contains(own), "{said}");
+    }
+}
+
+#[test]
 fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
     if !has(Tool::Python) {
         return;

@@ -23,6 +23,7 @@ use super::display::AxisArgs;
 use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
 use super::{challenges, no_effect, source};
+use bench_test::source::Source;
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]
@@ -179,6 +180,22 @@ pub(crate) struct Request {
     /// The build command of `--spec`, if the sweep is new and has no `--build`. A resumed sweep must keep the program
     /// that it began with.
     pub rebuild: BuildArgs,
+}
+
+impl Request {
+    /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
+    pub(crate) fn with_own_timeout(mut self) -> Request {
+        if let Some(own) = self.node.source().and_then(Source::own_timeout_ms) {
+            let defaults = DEFAULT_BATCH_TIMEOUTS.split(',').filter_map(|ms| ms.parse().ok());
+            // Whole microseconds, since 0.07 s is not exactly 70 ms.
+            let mut all: Vec<f64> = defaults.chain([(own * 1e3).round() / 1e3]).collect();
+            all.sort_by(f64::total_cmp);
+            all.dedup();
+            let list = all.iter().map(f64::to_string).collect::<Vec<_>>().join(",");
+            self.description.file.parameters.entry(BATCH_TIMEOUT.to_owned()).or_insert(ValueList(list));
+        }
+        self
+    }
 }
 
 impl DescriptionArgs {

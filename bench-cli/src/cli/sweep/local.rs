@@ -43,13 +43,10 @@ impl LocalSweep {
         let build = |build: &BuildArgs| description::build(build, args.dry_run, args.runs.verbosity.quiet);
         build(&args.description.build_in_place(&args.build))?;
         let resumed = Resumed::read(&[&directory, &whole], existing)?;
-        let Request { description, node, engine_reason, rebuild } = args.description.request(
-            &args.settings,
-            &args.limits,
-            &args.build,
-            resumed,
-            args.runs.verbosity.quiet,
-        )?;
+        let Request { description, node, engine_reason, rebuild } = args
+            .description
+            .request(&args.settings, &args.limits, &args.build, resumed, args.runs.verbosity.quiet)?
+            .with_own_timeout();
         let default_seed = if shard.is_some() { SHARD_SEED } else { random_seed() };
         let mut spec = args.description.complete(&description, default_seed)?;
         match &rebuild.command {

@@ -56,13 +56,10 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     let (commands, existing) = (Commands::new(std::env::args_os(), &directory), args.existing());
     let replaces = existing == Existing::Replace;
     let resumed = Resumed::read(&[&directory], existing)?;
-    let Request { description, node, engine_reason, rebuild } = args.description.request(
-        &args.settings,
-        &args.limits,
-        &args.build,
-        resumed,
-        args.runs.verbosity.quiet,
-    )?;
+    let Request { description, node, engine_reason, rebuild } = args
+        .description
+        .request(&args.settings, &args.limits, &args.build, resumed, args.runs.verbosity.quiet)?
+        .with_own_timeout();
     let engine = &args.description.engine;
     let mut spec = args.description.complete(&description, random_seed())?;
     if !args.dry_run {

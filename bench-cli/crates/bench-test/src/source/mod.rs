@@ -258,6 +258,11 @@ impl Source {
         self.varied.iter().map(|varied| self.vary(varied)).collect()
     }
 
+    /// Returns the batch timeout that the source has, in milliseconds, if a constant is varied for it.
+    pub fn own_timeout_ms(&self) -> Option<f64> {
+        self.varied.iter().find(|varied| varied.parameter == BATCH_TIMEOUT)?.constant.ms()
+    }
+
     fn candidates(&self) -> Vec<&Constant> {
         let is_free = |constant: &&Constant| {
             self.varied.iter().all(|varied| {
