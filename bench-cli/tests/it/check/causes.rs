@@ -31,6 +31,8 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
     assert!(
         Command::new("tar").arg("-xzf").arg(archive).current_dir(place.path("")).status().unwrap().success()
     );
+    // The recordings are read-only, and only root could delete their copies.
+    assert!(Command::new("chmod").args(["-R", "u+w"]).arg(place.path("")).status().unwrap().success());
     fs::write(place.path("replay"), REPLAY).unwrap();
     fs::set_permissions(place.path("replay"), fs::Permissions::from_mode(0o755)).unwrap();
     for (name, status, cause) in CAUSES {
@@ -52,6 +54,7 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
             .arg(common::cat())
             .env("RECORDING", place.path(name));
         let swept = sweep.output().unwrap();
+        assert!(place.path("out/sweep.csv").exists(), "{name}: {}", stderr(&swept));
         let row = format!("{:?}", place.records()[0].measured);
         assert!(row.replace("\\\"", "\"").contains(cause), "{name}: {row}\n{}", stderr(&swept));
     }

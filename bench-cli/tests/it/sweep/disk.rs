@@ -118,7 +118,7 @@ fn runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
     }
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
-    let script = "mount -t tmpfs -o size=600k none out || exit 9\n\"$0\" \"$@\"; first=$?\nmount -o remount,size=50m out\n\
+    let script = "mount -t tmpfs -o size=600k none out || exit 9\n\"$0\" \"$@\"; first=$?\nmount --options-mode ignore -o remount,size=50m out\n\
                   \"$0\" \"$@\" && cp out/sweep.csv kept.csv && exit $first";
     let output = Command::new("unshare")
         .args(["-rm", "sh", "-c", script])
@@ -145,7 +145,7 @@ fn runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(said.contains("no space left") || said.contains("No space left"), "{said}");
-    let records = csv_file::read(&place.path("kept.csv")).unwrap().records;
+    let records = csv_file::read(&place.path("kept.csv")).expect(&said).records;
     assert_eq!(records.iter().filter(|record| record.is_ok()).count(), 8, "{said}");
 }
 

@@ -225,7 +225,7 @@ fn every_command_reports_a_damaged_side_table() {
     done(&bench(place.0.path(), "merge new out"));
     let (whole, damaged) = (routes("new"), routes("out").replace(",hops,", ",hop,"));
     fs::write(place.path("out/routes.csv"), &damaged).unwrap();
-    for args in ["plot out -o plot.svg", "merge new out", "sweep --spec out --out out"] {
+    for args in ["plot out -o plot.svg", "merge new out", "sweep --spec out --out out --skip-preflight"] {
         let said = stderr(&bench(place.0.path(), args));
         let warning =
             "warning: 2 lines of out/routes.csv cannot be read (line 1: there is no column \"hops\")";

@@ -3,6 +3,7 @@
 
 use std::fs;
 
+use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, program, stderr, stdout};
 
 /// An echo node that writes the year, and the variables of bench-cli that name a date, to its log.
@@ -40,6 +41,9 @@ fn logs(folder: &std::path::Path) -> String {
 
 #[test]
 fn a_plan_keeps_its_date_and_a_printed_command_repeats_it() {
+    if !has(Tool::Python) {
+        return;
+    }
     let place = place();
     let year = |flags: &str| {
         let json = run(&place, &format!("test --bin node.py --no-plots --format json {flags}"));
@@ -60,6 +64,9 @@ fn a_plan_keeps_its_date_and_a_printed_command_repeats_it() {
 
 #[test]
 fn a_sweep_keeps_its_date_when_it_is_repeated_or_resumed() {
+    if !has(Tool::Python) {
+        return;
+    }
     let place = place();
     let sweep =
         "sweep --engine simulated --bin node.py -w echo --node-count 1 --time-limit 1 --batch-timeout none";

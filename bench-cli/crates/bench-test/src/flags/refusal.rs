@@ -52,7 +52,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     ("soak doctor sweep tune", "-n --node --nodes-file", "names the nodes itself; use --node-count"),
     (
         "soak doctor sweep tune",
-        "--log-stderr --log-net-send --log-net-recv --max-operations --kill-after-output --replay",
+        "--log-stderr --log-net-send --log-net-recv --max-operations --kill-after-output --replay --start-date",
         "leaves the details of a single run to test; leave it out, or use test",
     ),
     (

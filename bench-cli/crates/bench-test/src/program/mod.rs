@@ -337,7 +337,7 @@ mod tests {
         }
         for (file, expected) in [
             ("main.go", Some("go build -o my-node ./*.go; then")),
-            ("../../zoo/go/main.go", Some("go build -o my-node ../../zoo/go; then")),
+            ("../../zoo/go/raft/main.go", Some("go build -o my-node ../../zoo/go/raft; then")),
             ("cmd/a node/main.go", Some("go build -o my-node 'cmd/a node'/*.go; then")),
             ("src/main.cpp", Some("c++ -O2 -o my-node src/main.cpp; then")),
             ("node.py", None),
