@@ -17,4 +17,10 @@ bench-cli test --challenge 1 --time-limit 2 --bin ./echo.py -q
 # The wheel has no glomers-node, so this sweep must find the node inside bench-cli.
 bench-cli sweep --engine embedded --node-count 2 --time-limit 2 --recovery 2 --batch-timeout 50 --repetitions 1 --out out -q
 test -s out/report.html
+# With a constant in place of the variable, the sweep must rewrite the source.
+mkdir own
+sed -e 's/^WINDOW = .*/WINDOW = 0.2/' -e '/BATCH_/d' batching.py >own/node.py
+bench-cli sweep --source own --vary WINDOW --node-count 2 --time-limit 2 --recovery 2 --batch-timeout 50,400 --runs 2 \
+    --max-latency 5s --out own-out -q
+test -s own-out/best.patch
 echo "The wheel works."

@@ -91,7 +91,7 @@ fn workflow_steps() -> Vec<String> {
 #[test]
 fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
     const SMALL: &str = "--engine simulated --seed 1 --node-count 2 --time-limit 4s --recovery 2s --rate 40 \
-        --batch-timeout 200,400 --repetitions 3 --jobs 1 --keep none --no-plots";
+        --label my-node --batch-timeout 200,400 --repetitions 3 --jobs 1 --keep none --no-plots";
     const WAIT: &str = "time.After(n.batchTimeout)";
     if !has(Tool::Go) {
         return;
@@ -137,6 +137,6 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
         }
     }
     let stopped =
-        shell("bench-cli sweep $SWEEP --bin ./my-node --out results/stopped --fail-if 'msgs_per_op > 100'");
+        shell("bench-cli sweep $SWEEP --source . --out results/stopped --fail-if 'msgs_per_op > 100'");
     assert_ends(&stopped, 4, "--skip-preflight\n");
 }

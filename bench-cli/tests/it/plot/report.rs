@@ -193,5 +193,5 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
 
     let paper = fs::read(paper).unwrap();
     let pages = String::from_utf8_lossy(&paper).matches("/Type /Page\n").count();
-    assert_eq!(pages, 6);
+    assert_eq!(pages, 7);
 }
