@@ -19,7 +19,7 @@ bench-cli sweep --engine embedded --node-count 2 --time-limit 2 --recovery 2 --b
 test -s out/report.html
 # With a constant in place of the variable, the sweep must rewrite the source.
 mkdir own
-sed -e 's/^WINDOW = .*/WINDOW = 0.2/' -e '/BATCH_/d' batching.py >own/node.py
+sed -e 's/^WINDOW = .*/WINDOW = 0.2/' -e 's/BATCH_TIMEOUT_MS/WINDOW/' batching.py >own/node.py
 bench-cli sweep --source own --vary WINDOW --node-count 2 --time-limit 2 --recovery 2 --batch-timeout 50,400 --runs 2 \
     --max-latency 5s --out own-out -q
 test -s own-out/best.patch

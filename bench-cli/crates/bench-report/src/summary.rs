@@ -134,7 +134,12 @@ pub(crate) fn medians(
         for Row { point, runs, verdicts, .. } in curve.rows() {
             let above = model.zip(point.msgs_per_op).and_then(|(model, msgs_per_op)| {
                 let modelled = model.msgs_per_op(Duration::from_secs_f64(point.x / 1e3));
-                (modelled > 0.0).then(|| format!("{:+.0} %", 100.0 * (msgs_per_op.median / modelled - 1.0)))
+                (modelled > 0.0).then(|| {
+                    format!(
+                        "{:+} %",
+                        (100.0 * (msgs_per_op.median / modelled - 1.0)).round_ties_even() as i64
+                    )
+                })
             });
             let mut cells = vec![curve.series().name.clone(), point.x.to_string()];
             cells.extend(
