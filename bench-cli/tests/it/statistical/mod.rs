@@ -27,7 +27,7 @@ fn runs(name: &str, flags: &str, count: usize) -> Vec<RunRecord> {
     let temporary = tempfile::tempdir().unwrap();
     let place = std::env::var_os(KEPT_RUNS).map_or_else(|| temporary.path().to_owned(), PathBuf::from);
     for (program, source) in
-        [("./own", example_node("broadcast.go")), ("./ticker", fixture_node("ticker.go"))]
+        [("./own", example_node("broadcast.go")), ("./ticker", fixture_node("workloads/ticker.go"))]
     {
         if flags.contains(program) && !place.join(program).exists() {
             let mut build = Command::new("go");
