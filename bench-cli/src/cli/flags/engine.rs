@@ -160,6 +160,9 @@ fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(
         Some(launcher) if simulated.is_none() && embedded.is_none() => {
             return Ok((EngineKind::Maelstrom, launcher.shown));
         }
+        Some(launcher) if launcher.lacks_jar() => {
+            format!("{} has no lib/maelstrom.jar", launcher.program.display())
+        }
         Some(launcher) => match accepted(EngineKind::Maelstrom) {
             None => "Maelstrom lacks a setting of this sweep".to_owned(),
             Some(spec) => {

@@ -74,3 +74,19 @@ fn the_estimate_of_a_run_in_real_time_includes_its_recovery() {
         assert_cli().args(flags.split(' ')).arg(workload).assert().stderr(predicate::str::contains(estimate));
     }
 }
+
+#[test]
+fn the_script_of_maelstrom_without_its_jar_is_not_the_default_runs() {
+    let place = Place::new();
+    fs::create_dir_all(place.path("maelstrom/lib")).unwrap();
+    program(&place.path("maelstrom/maelstrom"), "#!/bin/sh\nexec java -jar lib/maelstrom.jar \"$@\"\n");
+    let runs = || {
+        let mut sweep = place.bench(&["sweep", "--dry-run"]);
+        let output = sweep.env_remove("MAELSTROM").env("PATH", "").output().unwrap();
+        stderr(&output) + &stdout(&output)
+    };
+    let said = runs();
+    assert!(said.contains("inside bench-cli"), "{said}");
+    fs::write(place.path("maelstrom/lib/maelstrom.jar"), "").unwrap();
+    assert!(runs().contains("maelstrom/maelstrom test "), "{}", runs());
+}

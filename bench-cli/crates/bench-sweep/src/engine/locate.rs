@@ -121,6 +121,16 @@ impl Launcher {
         let neighbour = script.and_then(|script| Some(script.parent()?.join("lib/maelstrom.jar")));
         named.map(Path::to_owned).next_back().or(neighbour).filter(|jar| jar.is_file())
     }
+
+    /// Returns whether this is Maelstrom's own script without its jar, as in a clone of a repository that ignores jars.
+    #[doc(hidden)]
+    pub fn lacks_jar(&self) -> bool {
+        let starts_neighbour = |script: String| {
+            [" lib/maelstrom.jar", "SCRIPT_DIR}/lib/maelstrom.jar"].iter().any(|jar| script.contains(jar))
+                && !script.contains("\ncd ")
+        };
+        self.jar().is_none() && std::fs::read_to_string(&self.program).is_ok_and(starts_neighbour)
+    }
 }
 
 /// The entry of Maelstrom's jar that records its version.
