@@ -29,7 +29,19 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
              read -r line\nprintf '{COMMANDS}\\n'\nexit 3\n"
         ),
     );
-    let test = ["test", "-w", "broadcast", "--node-count", "1", "--time-limit", "1", "--log-stderr", "--bin"];
+    let test = [
+        "test",
+        "-w",
+        "broadcast",
+        "--node-count",
+        "1",
+        "--time-limit",
+        "1",
+        "--seed",
+        "1",
+        "--log-stderr",
+        "--bin",
+    ];
     let sweep = ["sweep", "--repetitions", "1", "--batch-timeouts", "50"];
     let embedded = ["--engine", "embedded", "--out", "out", "--node-count", "1", "--bin", "dies"];
     for args in [
@@ -212,7 +224,7 @@ fn output_that_cannot_be_written_is_an_error() {
     assert!(crate::common::small_sweep(&place, "s", &[]).status.success());
     let node = crate::common::built_node();
     let test = format!(
-        "test -w broadcast --node-count 1 --time-limit 1 --recovery 1 --format junit --bin {}",
+        "test -w broadcast --node-count 1 --time-limit 1 --recovery 1 --seed 1 --format junit --bin {}",
         node.display()
     );
     for (command, status) in [("compare s s --format json", 1), ("--help", 1), ("help", 1), (&test, 255)] {

@@ -132,7 +132,8 @@ fn a_node_that_spins_is_told_its_line() {
     );
     let source = fs::read_to_string(folder.path().join("main.go")).unwrap();
     let line = 1 + source.lines().position(|line| line.contains(spin)).unwrap();
-    let flags = "test -w broadcast --node-count 1 --time-limit 1 --recovery 0s --bin ./node -- locked";
+    let flags =
+        "test -w broadcast --node-count 1 --time-limit 1 --recovery 0s --seed 1 --bin ./node -- locked";
     let (text, _) = run(&flags.split(' ').collect::<Vec<_>>(), folder.path());
     assert!(text.contains(&format!("without waiting at main.go:{line}")), "{text}");
 }
