@@ -66,8 +66,7 @@ impl Circumstance {
             Circumstance::SmallRun => matches!(cause, NeverSucceeded | NoFinalRead | Undecided),
             Circumstance::UnknownNodes | Circumstance::MessageLoss => matches!(cause, MissingValues),
             Circumstance::BusyMachine => is_timeout,
-            Circumstance::Pause => is_absence,
-            Circumstance::SlowNetwork => is_absence || is_silence,
+            Circumstance::Pause | Circumstance::SlowNetwork => is_absence,
             Circumstance::NoLivenessCheck => is_silence,
             Circumstance::RepeatedRequests => matches!(cause, BrokeAfterRun),
             Circumstance::Polling => {

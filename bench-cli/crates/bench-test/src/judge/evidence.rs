@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bench_harness::checker::Validity;
 use bench_harness::history::{Function, History, Op, OpType, Process};
 
-use super::{Circumstance, Class, Finding, Findings};
+use super::{Cause, Circumstance, Class, Finding, Findings};
 
 /// The input of [`judge`](super::judge).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -41,14 +41,23 @@ impl Evidence {
         self
     }
 
-    /// Returns the findings, each with the lightest circumstance that explains it. A slow network is the least specific.
+    /// Puts the silences of nodes in doubt, if the slow network is known to keep them busy. By itself it explains none,
+    /// since a deadlocked node can have messages in flight too.
+    #[must_use]
+    pub(crate) fn with_retrying_nodes(mut self, holds: bool) -> Evidence {
+        let is_silence =
+            |finding: &&mut Finding| matches!(finding.cause, Cause::Stuck | Cause::NeverAnswered);
+        for finding in self.findings.0.iter_mut().filter(is_silence).filter(|_| holds) {
+            finding.doubt.get_or_insert(Circumstance::SlowNetwork);
+        }
+        self.under(Circumstance::SlowNetwork, holds)
+    }
+
+    /// Returns the findings, each with the lightest circumstance that explains it.
     pub fn weighed(&self) -> Findings {
         let weigh = |finding: &Finding| {
             let explaining = self.circumstances.iter().copied().filter(|one| one.explains(&finding.cause));
-            match finding
-                .doubt
-                .or(explaining.min_by_key(|one| (one.weight(), *one == Circumstance::SlowNetwork)))
-            {
+            match finding.doubt.or(explaining.min_by_key(|one| one.weight())) {
                 None => finding.clone(),
                 doubt => Finding { class: Class::Inconclusive, doubt, ..finding.clone() },
             }

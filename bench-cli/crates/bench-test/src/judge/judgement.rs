@@ -201,6 +201,13 @@ mod tests {
     }
 
     #[test]
+    fn a_slow_network_excuses_only_the_silence_of_a_node_that_retries() {
+        let stuck = evidence(&[Cause::Stuck], &[Circumstance::SlowNetwork], Some(Validity::Valid));
+        assert_eq!(rank(&stuck.clone().with_retrying_nodes(false), Policy::SEARCH), 2);
+        assert_eq!(rank(&stuck.with_retrying_nodes(true), Policy::SEARCH), 1);
+    }
+
+    #[test]
     fn the_manual_shows_each_doubt() {
         let manual = include_str!("../../../../docs/failures.md");
         for circumstance in Circumstance::ALL {

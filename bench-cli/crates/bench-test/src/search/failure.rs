@@ -48,13 +48,11 @@ pub struct Failure {
 }
 
 /// Returns whether the run may have failed only because its network was slow. That is the case if a set workload
-/// still had messages in flight at the end, if the journal is incomplete (for example after a late reply), or if a node
-/// kept calling a service.
+/// still had messages in flight at the end, or if the journal is incomplete (for example after a late reply).
 fn needs_more_time(run: &TestResult) -> bool {
     let is_on_its_way = |message: &Message| message.lost.is_some_and(|(_, why)| why == Loss::Ended);
     !run.journal.is_complete()
         || run.history.workload().is_set() && run.journal.messages().iter().any(is_on_its_way)
-        || keeps_calling_a_service(&run.history, run.journal.messages())
 }
 
 /// Returns whether a node still called a service in the second half of a final request that timed out, as it does if
@@ -91,9 +89,11 @@ pub(super) fn judgement(
     let is_full =
         candidate.challenge.is_some() || candidate.is_full_test && result.is_some_and(never_succeeds);
     let is_slow = candidate.trial.settings.latency.mean > search.settings.latency.mean;
+    let is_retrying = |run: &TestResult| keeps_calling_a_service(&run.history, run.journal.messages());
     let evidence = (case.evidence(run))
         .under(Circumstance::SmallRun, !is_full)
-        .under(Circumstance::SlowNetwork, is_slow && result.is_some_and(needs_more_time));
+        .under(Circumstance::SlowNetwork, is_slow && result.is_some_and(needs_more_time))
+        .with_retrying_nodes(is_slow && result.is_some_and(is_retrying));
     judge(&evidence, Policy::SEARCH)
 }
 
