@@ -26,6 +26,8 @@ use super::flags::limits::LimitArgs;
 use super::output::files::{Outputs, write_all};
 use super::{check, output};
 
+const DEFAULT_OUT: &str = "results/imported";
+
 /// Turn runs that Maelstrom has stored into a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
@@ -42,7 +44,7 @@ pub(super) struct ImportArgs {
     #[arg(long, alias = "batch-timeouts", value_name = "LIST")]
     batch_timeout: Option<String>,
     /// The folder for the sweep, which must be new or empty
-    #[arg(long, value_name = "DIR", default_value = "results/imported")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_OUT)]
     out: PathBuf,
     #[command(flatten)]
     limits: LimitArgs,
@@ -156,7 +158,7 @@ fn warn_of_order(runs: &[StoredRun], timeouts: &[Duration]) {
 
 fn command(runs: &[PathBuf], out: &Path) -> String {
     let runs: Vec<String> = runs.iter().map(|run| run.display().to_string()).collect();
-    format!("bench-cli import {} --out {}", shell::join(&runs), shell::quote(&out.display().to_string()))
+    format!("bench-cli import {} --out {}", shell::join(&runs), shell::path(out))
 }
 
 /// Reads `path` if it is a typed table, and says how. Returns `None` if it may be a sweep.
@@ -170,7 +172,7 @@ pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<StoredSweep>> {
         !may_be_runs || StoredRun::all_in(path).is_empty(),
         "{} has no {CSV_FILE}, but stored runs; to make a sweep of them: {}",
         path.display(),
-        command(&[path.to_owned()], Path::new("results/imported"))
+        command(&[path.to_owned()], Path::new(DEFAULT_OUT))
     );
     let Some(typed::TypedTable { records, notes }) = typed::read(&csv)? else { return Ok(None) };
     for note in notes {

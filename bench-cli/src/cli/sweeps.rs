@@ -12,7 +12,7 @@ use bench_sweep::spec::Limits;
 
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
-    /// The name of each of `stored`.
+    /// A unique label for each sweep, in the same order.
     pub labels: Vec<String>,
     /// The limits of the command line, which replace those that are stored.
     given: Vec<Limits>,

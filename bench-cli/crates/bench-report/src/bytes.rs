@@ -1,7 +1,9 @@
 //! How the bytes per operation differ between two sweeps.
 
-use bench_sweep::analysis::compare::{BytesChange, Conclusion};
+use bench_sweep::analysis::compare::BytesChange;
 use serde_json::{Value, json};
+
+use crate::comparison::conclusion_in_words;
 
 /// Returns a heading, and a line such as `hub: 238 → 4046, +1600.0 % (17 ×), worse` for each series. Changes up to
 /// `threshold` are left out, unless bytes have a limit. `None` if no line remains.
@@ -18,7 +20,10 @@ pub fn section(
             _ => String::new(),
         };
         let percent = 100.0 * relative;
-        format!("{series}: {before:.0} → {after:.0}, {percent:+.1} %{factor}, {}", verdict(*conclusion))
+        format!(
+            "{series}: {before:.0} → {after:.0}, {percent:+.1} %{factor}, {}",
+            conclusion_in_words(*conclusion)
+        )
     };
     let shown = changes.iter().filter(|change| has_limit || change.relative.abs() > threshold);
     let lines: Vec<String> = shown.map(line).collect();
@@ -37,17 +42,8 @@ pub fn json(changes: &[BytesChange], has_limit: bool) -> Value {
             "change": relative,
             "interval": interval,
             "p": p,
-            "verdict": verdict(*conclusion),
+            "verdict": conclusion_in_words(*conclusion),
         })
     };
     changes.iter().map(change).collect()
-}
-
-fn verdict(conclusion: Conclusion) -> &'static str {
-    match conclusion {
-        Conclusion::Better => "better",
-        Conclusion::Worse => "worse",
-        Conclusion::NotSignificant => "not significant",
-        Conclusion::SingleRuns => "single runs",
-    }
 }

@@ -335,6 +335,12 @@ fn is_negligible(difference: &Difference) -> bool {
 fn verdict(difference: &Difference) -> &'static str {
     match difference.conclusion {
         Conclusion::SingleRuns if is_equal(difference) => "equal",
+        conclusion => conclusion_in_words(conclusion),
+    }
+}
+
+pub(crate) fn conclusion_in_words(conclusion: Conclusion) -> &'static str {
+    match conclusion {
         Conclusion::SingleRuns => "single runs",
         Conclusion::Worse => "worse",
         Conclusion::Better => "better",

@@ -19,7 +19,7 @@ pub const LATENCIES_FILE: &str = "latencies.csv";
 const PERCENTILES: usize = 101;
 
 /// The percentiles `p0` (minimum) to `p100` (maximum) of a run's stable latencies, in milliseconds.
-// No other part of a `RunRecord` can get a field without breaking the programs that build one. So the figures that
+// A new field in any other part of a `RunRecord` would be a breaking change. So the figures that
 // were added since are here too.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Distribution {

@@ -13,8 +13,8 @@ use crate::spec::run::are_known;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// The flag for a limit on bytes. Other programs build [`Limits`], so it cannot get a field, and has this flag with
-/// its value as its name instead.
+/// The flag for a limit on bytes. A new field in [`Limits`] would be a breaking change, so the limit is encoded in its
+/// name, as `max-bytes-per-op=200`.
 const BYTES_FLAG: &str = "max-bytes-per-op";
 
 /// Exclusive upper limits on a run's metrics. `None` means unlimited.

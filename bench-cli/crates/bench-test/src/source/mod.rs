@@ -296,7 +296,7 @@ impl Source {
         self.files.iter().enumerate().map(move |(index, file)| (file, file.edited(&own(index))))
     }
 
-    /// Returns a digest of the source. It leaves out the varied constants, whose own values no run has.
+    /// Returns a digest of the source. It leaves out the varied constants, so a sweep resumes after its patch is applied.
     pub fn digest(&self) -> String {
         let blank = |Varied { constant, .. }: &Varied| Edit {
             file: constant.file,
