@@ -14,6 +14,7 @@ use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
 use bench_sweep::analysis::conclusions::combined::Combined;
+use bench_sweep::analysis::{Conclusions, FitRange, MetricDef};
 use bench_sweep::analysis::{Series, View, Warning, names};
 use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
@@ -214,17 +215,24 @@ pub(super) fn report(
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
     let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };
-    let beside_first = |(label, series): &(String, Vec<Series<'_>>)| {
-        slopes::section([(&labels[0], &groups[0]), (label, series)])
+    let range = combined.map_or(FitRange::ALL, |combined| combined.conclusions().fit_range());
+    let beside_first = |index: usize| {
+        // The figure may have another axis than the tests.
+        let drawn: &[(String, Vec<Series<'_>>)] = match combined {
+            Some(combined) => combined.sweeps(),
+            None => &named,
+        };
+        let [before, after] =
+            [0, index + 1].map(|index| Conclusions::from_series(drawn[index].1.clone(), range, &[]));
+        slopes::section([(&labels[0], &before), (&labels[index + 1], &after)])
     };
-    let limits_bytes = limits.iter().any(|limits| limits.bytes_per_op().is_some());
+    let limits_bytes = limits.iter().any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some());
     let sizes: Vec<_> =
         others.iter().map(|other| compare_bytes(question.threshold, &groups[0], other)).collect();
     let size_sections = reported().filter_map(|index| {
         bytes::section([&labels[0], &labels[index + 1]], &sizes[index], question.threshold, limits_bytes)
     });
-    let slopes: Vec<_> =
-        size_sections.chain(reported().map(|index| &named[index + 1]).filter_map(beside_first)).collect();
+    let slopes: Vec<_> = size_sections.chain(reported().filter_map(beside_first)).collect();
     let width = output::prose_width();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
     let mut reminder = None;

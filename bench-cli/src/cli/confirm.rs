@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use bench_report::confirm::{Confirmation, LEGEND};
 use bench_sweep::analysis::{Series, Warning};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::{CSV_FILE, folder};
 use bench_sweep::spec::SweepSpec;
@@ -18,6 +19,7 @@ use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
 use super::output;
+use super::output::answer;
 use super::output::artifacts::CONFIRMATION;
 use super::output::{artifacts, invocation};
 use super::signals::INTERRUPTED;
@@ -63,29 +65,34 @@ pub struct ConfirmArgs {
 pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let recorded = read(&args.csv)?;
     let limits = args.limits.for_runs(&recorded.records, recorded.spec.as_ref());
-    let recommended = confirm::recommended(&recorded, &limits)?;
+    let folder = recorded.csv.with_file_name("");
+    let follow_up = answer::read(&folder, recorded.spec.as_ref(), &recorded.records);
+    let conclusions = conclude(&recorded.records, View::new(&limits)).followed_by(&follow_up);
+    let recommended = confirm::chosen(&recorded, &conclusions)?;
+    let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();
     let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name("confirm"));
     let itself = "the sweep that recommends, which cannot confirm itself";
     ensure_separate_folder(&recorded.csv, &directory, itself)?;
     if !args.force && directory.join(CSV_FILE).exists() {
         confirm::ensure_no_older_runs(&recorded, &read(&directory)?)?;
     }
-    let mut spec = confirm::sweep_of(&recorded, &recommended)?;
+    let mut spec = confirm::sweep_over(&recorded, &wanted)?;
     ensure_same_working_directory(&spec, &recorded.csv)?;
     let on_engine = |engine| Some(SweepSpec { engine, ..spec.clone() });
     (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
     spec.grid.repetitions = args.repetitions;
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
-    let chosen =
-        Some(confirm::runs_of(&spec, &recorded, &recommended)?).filter(|runs| runs.len() < spec.run_count());
-    let build = folder::build_in(&recorded.csv.with_file_name(""));
+    let mut chosen = spec.runs()?;
+    chosen.retain(|run| wanted.iter().any(|one| one.configuration() == run.configuration()));
+    let chosen = Some(chosen).filter(|runs| runs.len() < spec.run_count());
+    let build = folder::build_in(&folder);
     let records =
         measure_derived(&spec, build, chosen, Some(&directory), args.force, &args.runs, &args.engine)?;
     let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
 
     let series = Series::group(&records);
     let confirmations: Vec<Confirmation<'_>> =
-        recommended.iter().map(|one| Confirmation::new(one, &series)).collect();
+        recommended.iter().map(|(best, earlier)| Confirmation::from_runs(best, earlier, &records)).collect();
     let mut warnings = Warning::timing(&series);
     if confirm::is_another_build(&recorded, &directory)? {
         warnings.push(Warning::another_build());
@@ -106,6 +113,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         return Ok(undecided_status(undecided));
     }
     let all = confirmations.iter().all(Confirmation::is_confirmed);
+    if all {
+        answer::print(&bench_report::answer::all(&conclusions), &conclusions, &folder);
+    }
     outln!("{}", bench_report::confirm::verdict(&confirmations));
     Ok(if all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

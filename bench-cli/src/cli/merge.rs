@@ -77,14 +77,14 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         );
     }
     let sweep = &merged.sweep;
-    output::write_reports(
-        sweep,
-        out,
-        Extent::from_verbose(args.verbose),
-        &args.limits,
-        &args.formats,
-        args.plots.plots(),
-    )?;
+    output::Reports {
+        directory: out,
+        extent: Extent::from_verbose(args.verbose),
+        limits: &args.limits,
+        formats: &args.formats,
+        plots: args.plots.plots(),
+    }
+    .publish(sweep)?;
     let all = count(sweep.planned, "run");
     outln!("merged {}: {} of {all}", count(shards.len(), "shard"), sweep.records.len());
     if merged.doubled > 0 {

@@ -162,10 +162,22 @@ fn redraw(
     let axis = typed.or_else(|| spec.as_ref()?.axis.clone());
     let limits = args.limits.for_runs(records, spec.as_ref());
     let sweep = Sweep { records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
-    let conclusions = sweep.conclude(args.formats.fit_range());
+    let follow_up = output::answer::read(&outputs.folder, spec.as_ref(), records);
+    let conclusions = sweep.conclude(args.formats.fit_range()).followed_by(&follow_up);
     let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
+    if args.output.is_none() && !args.paper.given() {
+        output::answer::write_patches(&conclusions, &outputs.folder)?;
+    }
+    if follow_up.source.is_none()
+        && !args.limits.given().is_empty()
+        && outputs.folder.join("best.patch").exists()
+    {
+        errln!(
+            "warning: best.patch is still that of the sweep's own limits; to renew it, resume the sweep with these"
+        );
+    }
     if is_table {
         out!("{}", markdown::medians(&conclusions));
     } else {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::combined::{Combined, Part};
 use bench_sweep::analysis::{Conditions, View};
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -21,7 +22,10 @@ pub(super) struct Sweeps {
 impl Sweeps {
     pub fn read(paths: &[PathBuf], given: Vec<Limits>) -> anyhow::Result<Sweeps> {
         let csvs: Vec<PathBuf> = paths.iter().map(|path| csv_of(path)).collect();
-        let stored = csvs.iter().map(|csv| super::sweep::read(csv)).collect::<Result<_, _>>()?;
+        let stored: Vec<StoredSweep> =
+            csvs.iter().map(|csv| super::sweep::read(csv)).collect::<Result<_, _>>()?;
+        let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
+        let given = Goal::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
         Ok(Sweeps { stored, labels: labels(&csvs), given })
     }
 

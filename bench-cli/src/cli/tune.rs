@@ -1,7 +1,12 @@
 //! `bench-cli tune`: searches for the best configuration that meets the limits, and confirms it with fresh
 //! runs.
 
+use bench_report::answer;
+use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::Candidate;
+use bench_sweep::campaign::answer::Question;
 use bench_sweep::campaign::sweep::Watch;
+use bench_sweep::supervise::stop::Stop;
 use bench_test::options::shell;
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -12,7 +17,7 @@ use anyhow::bail;
 use bench_harness::plural::count;
 use bench_report::advice;
 use bench_report::advice::Described;
-use bench_sweep::analysis::advice::{Assessed, PROOF, describe};
+use bench_sweep::analysis::advice::{Assessed, PROOF};
 
 use bench_sweep::analysis::{Advice, Metric, Series, Warning};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, Options, StoredSweep};
@@ -44,6 +49,7 @@ use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::flags::{description, limits};
 use super::output;
+use super::output::Reports;
 use super::output::invocation::Commands;
 use super::output::progress::{Screen, rounded};
 use super::output::{artifacts, invocation};
@@ -80,12 +86,12 @@ search and answer.
 
 First, it runs a coarse grid once. It drops configurations that miss a limit or are significantly worse than the best, \
 repeats the others, and tries values around the best. The search ends with one configuration that meets the limits with \
-95 % confidence for one more run. Then fresh runs on the engine of --engine check it. Their folders are check-1, check-2 \
+room to spare. Then fresh runs on the engine of --engine check it. Their folders are check-1, check-2 \
 and so on.
 
 The search itself runs the bundled node in simulated time, unless it has --node-args or --node-env. It runs your own \
 node on the engine of --engine, too. Such runs are slow, so it then repeats only the best configuration, and needs about \
-20 runs for one parameter.
+15 runs for one parameter. With --source, the values in your code are measured too, and stay unless others are better.
 
 Exit status: 0 if fresh runs confirm a configuration for all settings; 1 if not, or if a run cannot be executed; 2 if the flags \
 are wrong; 4 if none is confirmed and a simulated run was killed; 130 if it was interrupted.")]
@@ -206,42 +212,45 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
-    let Searches { found, searched } =
+    let searches =
         tune::run_each(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
+    let Searches { found, searched } = &searches;
+    if !searched.stopped {
+        let question = Question { grid: searched, limits: &[spec.limits], options: &options };
+        question.store_patches()?;
+        question.adopt(&searches, &mut screen)?;
+    }
     drop(screen);
     if args.force && given.is_some() {
         // `screen` was not notified that `--force` replaced the earlier search, so remove the stale reports
         // here.
         artifacts::remove(&directory)?;
     }
-    if searched.stopped {
+    if options.stop.current() != Stop::No {
         errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    output::write_reports(
-        &searched,
-        &directory,
-        Extent::Files,
-        &args.limits,
-        &args.formats,
-        args.plots.plots(),
-    )?;
-    output::print_size(&searched.records, &options);
-    for (scenario, found) in &found {
-        print_heading(scenario);
-        if scenario.flags.is_empty() {
-            outln!();
+    super::signals::mark_runs_finished();
+    let reports = Reports {
+        directory: &directory,
+        extent: Extent::Files,
+        limits: &args.limits,
+        formats: &args.formats,
+        plots: args.plots.plots(),
+    };
+    reports.conclude(searched, |conclusions, write| {
+        write()?.print(Extent::Files);
+        output::print_size(&searched.records, &options);
+        for (scenario, found) in found {
+            print_heading(scenario);
+            if scenario.flags.is_empty() {
+                outln!();
+            }
+            print_tally(found, given.as_ref());
+            print_answer(found, &scenario.spec, conclusions, &directory, args.runs.extent());
         }
-        print_tally(found, given.as_ref());
-        print_answer(found, &scenario.spec, &directory, args.runs.extent());
-        if let Some((source, best)) = options.kept_node.source().zip(found.recommended.as_ref()) {
-            let qualifier = Some(scenario.flags.clone()).filter(|flags| !flags.is_empty());
-            outln!(
-                "  {}",
-                output::patch::write(source, &best.sweep.first_run()?, &directory, qualifier.as_deref())?
-            );
-        }
-    }
+        Ok(())
+    })?;
     if found.iter().all(|(_, found)| found.recommended.is_some()) {
         return Ok(ExitCode::SUCCESS);
     }
@@ -325,11 +334,13 @@ fn add_default_search_space(file: &mut SpecFile, limits: &Limits) {
 /// Returns a comma-separated list of batch timeouts to try, in milliseconds. Each is double the previous one,
 /// except the last, which is just below the longest timeout that can meet the limits.
 ///
-/// `with_zero` adds a timeout of 0. Use it only for the bundled node, since another program might busy-loop.
-fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
+/// Only the bundled node gets a timeout of 0, since another program might busy-loop.
+fn timeouts_within(limits: &Limits, is_bundled: bool) -> String {
     const DOUBLING: [u64; 11] = [25, 50, 100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600];
     let longest = limits.timeout_bound_ms().map_or(1600, |bound| bound - bound.div_ceil(32));
-    let zero = with_zero.then_some(0);
+    // It may end up in the user's source.
+    let longest = if is_bundled || longest < 100 { longest } else { longest / 10 * 10 };
+    let zero = is_bundled.then_some(0);
     let doubling = DOUBLING.into_iter().filter(|&ms| ms < longest);
     let all: Vec<String> =
         zero.into_iter().chain(doubling).chain([longest]).map(|ms| ms.to_string()).collect();
@@ -423,16 +434,31 @@ fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
 }
 
 /// Prints the best configuration, or that none meets the limits.
-fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: Extent) {
+fn print_answer(
+    found: &TuneResult,
+    spec: &TuneSpec,
+    conclusions: &Conclusions<'_>,
+    directory: &Path,
+    extent: Extent,
+) {
     let series = Series::group(&found.searched.records);
     let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
     print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
     let limits = spec.limits.at(found.searched.records.iter().map(RunRecord::settings));
     if let Some(recommendation) = &found.recommended {
-        print_recommendation(recommendation, &found.searched.spec, &spec.limits);
+        print_recommendation(recommendation, &series, &found.searched.spec, &spec.limits);
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
         print_edge(recommendation, &found.searched.spec, spec, directory);
-        print_near_miss(recommendation, &series, &found.searched.spec, spec);
+        // The user's node is kept away from the limits on purpose.
+        if spec.sweep.node == Node::Bundled {
+            print_near_miss(recommendation, &series, &found.searched.spec, spec);
+        }
+        let id = recommendation.sweep.first_run().ok().map(|run| run.configuration());
+        for (_, decision) in conclusions.decisions() {
+            if decision.recommendation().map(|best| best.run().configuration()) == id {
+                output::answer::print(&answer::lines(decision, conclusions), conclusions, directory);
+            }
+        }
         return;
     }
     if found.checks > 0 {
@@ -452,14 +478,28 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: E
 }
 
 /// Prints the recommendation, its evidence, and the command that repeats it.
-fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, limits: &Limits) {
+fn print_recommendation(
+    recommendation: &Recommendation,
+    series: &[Series<'_>],
+    searched: &SweepSpec,
+    limits: &Limits,
+) {
     let Recommendation { configuration, sweep } = recommendation;
     outln!("\nrecommended: {}", describe_configuration(sweep, searched));
     let run = sweep.first_run().ok();
     let settings = || run.iter().map(|run| &run.settings);
-    print_sentence(&format!("  meets {} with 95 % confidence for one more run", limits.at(settings())));
+    print_sentence(&format!("  meets {}", limits.at(settings())));
     limits.disclaimer(settings()).iter().for_each(|text| print_sentence(&format!("  this is {text}")));
-    print_sentence(&format!("  {}: {}", sweep.engine, describe::describe(configuration)));
+    let id = run.as_ref().map(RunSpec::configuration);
+    let runs = series
+        .iter()
+        .flat_map(|one| one.records.iter().copied())
+        .filter(|one| Some(one.run.configuration()) == id);
+    print_sentence(&format!(
+        "  {}: {}",
+        searched.engine,
+        answer::medians(&Candidate { assessed: configuration.clone(), runs: runs.collect() })
+    ));
     outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
     if let Some(command) = sweep.test_command(&invocation::program(), limits) {
         outln!("  to test it: {command}");
@@ -512,7 +552,10 @@ fn print_near_miss(
     let runs: Vec<&RunSpec> = best.runs(series).into_iter().map(|record| &record.run).collect();
     let Some(mut sweep) = SweepSpec::like(Some(searched), &runs) else { return };
     sweep.grid.repetitions = PROOF as u32;
-    print_sentence(&format!("better, but too close to a limit for a verdict: {}", describe::describe(best)));
+    print_sentence(&format!(
+        "better, but too close to a limit for a verdict: {}",
+        answer::medians(&Candidate { assessed: best.clone(), runs: best.runs(series) })
+    ));
     outln!("  to decide it with {PROOF} runs: {}", invocation::as_typed(&sweep.command(None), None));
 }
 
@@ -531,7 +574,9 @@ fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
     let words: Vec<String> = sweep.grid.own_first().filter(is_searched).map(word).collect();
     match &sweep.node {
         Node::Bundled => words.join(" "),
-        Node::Program(program) => format!("{} with {}", program.display(), words.join(", ")),
+        Node::Program(_) => {
+            format!("{} with {}", sweep.label.clone().unwrap_or_else(|| sweep.node.shown()), words.join(", "))
+        }
     }
 }
 

@@ -198,7 +198,7 @@ fn several_sweeps_are_drawn_for_a_paper_under_other_names() {
 #[test]
 fn a_sweep_that_its_next_command_extended_is_finished() {
     let place = Place::new();
-    let said = stdout(&small_sweep(&place, "v1", &["--max-latency", "60ms"]));
+    let said = stdout(&small_sweep(&place, "v1", &["--max-latency", "160ms"]));
     let (_, next) =
         said.lines().find(|line| line.starts_with("next: ")).unwrap().split_once(" sweep ").unwrap();
     assert!(bench(place.0.path(), &format!("sweep {next}")).status.success());

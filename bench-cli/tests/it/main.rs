@@ -13,6 +13,7 @@ mod common;
 mod props;
 
 mod agreement;
+mod answer;
 mod check;
 mod cli;
 mod compare;

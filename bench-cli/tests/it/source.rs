@@ -9,14 +9,14 @@ use crate::common::{Place, example_node, records, repository, stderr, stdout};
 const SMALL: &str =
     "--engine simulated --seed 1 --node-count 2 --rate 30 --time-limit 2 --recovery 2 --runs 2";
 
-fn run(place: &Place, command: &str) -> Output {
+pub fn run(place: &Place, command: &str) -> Output {
     let words = shlex::split(command).unwrap();
     let mut command = place.bench(&words.iter().map(String::as_str).collect::<Vec<_>>());
     command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR")).output().unwrap()
 }
 
 #[track_caller]
-fn says(place: &Place, command: &str, status: i32, expected: &str) -> String {
+pub fn says(place: &Place, command: &str, status: i32, expected: &str) -> String {
     let output = run(place, command);
     let said = stdout(&output) + &stderr(&output);
     assert!(
@@ -28,7 +28,7 @@ fn says(place: &Place, command: &str, status: i32, expected: &str) -> String {
 }
 
 /// The example node, with its batch timeout and a retry timeout in a module.
-fn python_node() -> Place {
+pub fn python_node() -> Place {
     let place = Place::new();
     let node = fs::read_to_string(example_node("batching.py")).unwrap();
     let own = |line: &&str| {
@@ -52,7 +52,7 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
     let place = python_node();
     let sweep = format!("sweep --source . {SMALL} --batch-timeout 50,400 --max-latency 2s --out out");
     let said = says(&place, &sweep, 0, "batch timeout: tuning.py:2  WINDOW = 0.2\n");
-    assert!(said.contains("to use it: git apply out/best.patch") && !said.contains("also matters"), "{said}");
+    assert!(said.contains("    git apply out/best.patch") && !said.contains("also matters"), "{said}");
     let messages: Vec<f64> =
         records(&place.path("out")).iter().map(|record| record.msgs_per_op().unwrap()).collect();
     assert!(

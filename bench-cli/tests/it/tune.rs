@@ -256,12 +256,13 @@ fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
 fn the_reports_lead_with_the_metrics_of_the_terminal() {
     let place = tempfile::tempdir().unwrap();
     let said = stdout(&tune(place.path(), &["--max-latency", "500ms", "--seed", "1", "--repetitions", "4"]));
-    let metrics = said.lines().find_map(|line| line.strip_prefix("  simulated: ")).unwrap();
+    let (_, answer) = said.trim_end().split_once("\nmax < 500 ms: ").unwrap();
+    let answer = answer.replace("\n    ", " ");
     let read = |name: &str| std::fs::read_to_string(place.path().join("out").join(name)).unwrap();
     let summary = read("summary.md");
     let first = summary.split("## Recommendation").nth(1).unwrap().lines().nth(4).unwrap();
-    assert!(first.starts_with("- confirmed by check-") && first.ends_with(metrics), "{metrics}\n{summary}");
-    assert!(read("report.html").contains("confirmed by check-"));
+    assert!(answer.starts_with("use hub at ") && first.ends_with(&answer), "{answer}\n{summary}");
+    assert!(read("report.html").replace('\u{a0}', " ").contains(&answer));
     assert!(bench(place.path(), "plot out").status.success());
     assert_eq!(read("summary.md"), summary);
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::advice::{Assessed, NextSweep, PROOF, Verdict};
+use bench_sweep::analysis::conclusions::Recommendation;
 use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
 use bench_sweep::analysis::{Advice, Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
@@ -13,8 +14,8 @@ use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 
+use crate::answer::{NO_RECOMMENDATION, medians, reservations};
 pub use crate::compat::answers;
-use crate::headlines::{NO_RECOMMENDATION, reservations};
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
@@ -48,6 +49,18 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
     let asked = if is_implied { &[][..] } else { conclusions.limits() };
     let answer = |(scenario, decision): (&Scenario<'_>, &Decision<'_>)| {
         let mut answer = Answer::new(scenario.series(), decision, sweep, asked);
+        if decision.remedy().is_some() || decision.recommendation().is_some_and(has_follow_up) {
+            answer.findings.splice(
+                ..0,
+                crate::answer::lines(decision, conclusions)
+                    .iter()
+                    .map(|line| line.text(conclusions).trim().to_owned()),
+            );
+        }
+        let topology = sweep.and_then(|sweep| topology_command(decision, sweep));
+        answer
+            .next
+            .splice(..0, topology.map(|command| ("To see what a tree would give".to_owned(), command)));
         // The settings are not for `tune` to choose.
         let tune = sweep
             .filter(|_| conclusions.scenarios().len() == 1)
@@ -58,16 +71,36 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
     conclusions.decisions().map(answer).collect()
 }
 
-/// Returns the one command that a brief summary suggests: if no limits are met yet, or else to decide a cheaper
-/// configuration.
+fn has_follow_up(best: &Recommendation<'_>) -> bool {
+    best.is_own || best.patch.is_some() || best.confirmation.is_some() || best.partitioned.is_some()
+}
+
+/// Returns the one command that a brief summary suggests: to meet any limits at all, to find the best value, or to
+/// decide a cheaper configuration.
 #[doc(hidden)]
 pub fn next_command(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
-    let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());
+    let is_any_met =
+        conclusions.decisions().any(|(_, decision)| decision.is_met() || decision.recommendation().is_some());
     let mut answers = conclusions.decisions().zip(all(conclusions, sweep));
-    answers.find_map(|((_, decision), answer)| {
+    let deciding = answers.find_map(|((_, decision), answer)| {
         let is_open = decision.contender().is_some() || matches!(decision.choice(), Choice::Undecided(_));
         answer.next.into_iter().next().filter(|_| is_open || !is_any_met).map(|(_, command)| command)
-    })
+    });
+    let tune = conclusions.decisions().filter_map(|(_, decision)| tune_command(decision, sweep?)).last();
+    deciding.or(tune.filter(|_| conclusions.scenarios().len() == 1))
+}
+
+/// Returns the sweep that gives fewer hops to a node that follows the suggested topology.
+fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
+    decision.remedy().filter(|remedy| remedy.needs_other_topology)?;
+    let mut words =
+        [PROGRAM, "sweep", "--spec", sweep.folder?, "--topology", "tree4,total"].map(str::to_owned).to_vec();
+    words.extend(limit_flags(decision));
+    Some(shell::join(&words))
+}
+
+fn limit_flags(decision: &Decision<'_>) -> impl Iterator<Item = String> {
+    Limits::flags(&[*decision.limits()]).into_iter().flat_map(|(name, value)| [format!("--{name}"), value])
 }
 
 /// Returns the `tune` command that searches between the recommendation and the limit that its line meets. Returns
@@ -75,17 +108,20 @@ pub fn next_command(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>)
 fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
     const MIN_GAIN: f64 = 1.1;
     let Choice::Best(Candidate { assessed: best, .. }) = decision.choice() else { return None };
-    let (_, crossing) = decision.crossing()?;
+    let beyond_reach = || Some((decision.limits().timeout_bound_ms()? as f64, false));
+    let has_timeouts = sweep.spec.grid.values(&Parameter::BatchTimeout).len() > 1;
+    let crossing = decision.crossing().map(|(_, crossing)| (crossing.timeout_ms, crossing.is_inside));
+    let (reach_ms, is_inside) =
+        crossing.or_else(|| beyond_reach().filter(|_| has_timeouts && decision.is_at_edge()))?;
     // If messages have stopped falling, a longer timeout is of no use.
     let is_last = decision.advice().meeting().all(|one| one.series != best.series || one.x <= best.x);
     let mut words = [PROGRAM, "tune", "--spec", sweep.folder?].map(str::to_owned).to_vec();
-    if !crossing.is_inside {
-        let beyond = (MIN_GAIN * crossing.timeout_ms).round();
+    if !is_inside {
+        let beyond = (MIN_GAIN * reach_ms).round();
         words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
     }
-    let flags = Limits::flags(&[*decision.limits()]);
-    words.extend(flags.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]));
-    (is_last && crossing.timeout_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
+    words.extend(limit_flags(decision));
+    (is_last && !decision.is_settled() && reach_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
 }
 
 impl Answer {
@@ -114,12 +150,13 @@ impl Answer {
         let (advice, limits, contender) = (decision.advice(), decision.limits(), decision.contender());
         let mut findings = match decision.choice() {
             Choice::Indifferent => vec![NO_RECOMMENDATION.to_owned()],
-            _ => best(advice),
+            _ if decision.remedy().is_some() => Vec::new(),
+            _ => best(decision),
         };
-        findings.extend(reservations(decision));
-        findings.extend(
-            contender.map(|one| format!("fewer messages, but undecided: {}", describe(&one.assessed))),
-        );
+        if !decision.recommendation().is_some_and(has_follow_up) {
+            findings.extend(reservations(decision));
+        }
+        findings.extend(contender.map(|one| format!("fewer messages, but undecided: {}", medians(one))));
         findings.extend(decision.crossing().map(|(name, crossing)| format!("{name}: {crossing}")));
         findings.extend(series.iter().map(|series| verdict_ranges(advice, series)));
         let decide = contender.and_then(|one| {
@@ -243,12 +280,17 @@ fn verdict_ranges(advice: &Advice, series: &Series<'_>) -> String {
 }
 
 /// Describes the best passing configurations: one line for the fewest messages, one for the lowest latency.
-fn best(advice: &Advice) -> Vec<String> {
-    let recommended = advice.recommended();
-    if recommended.is_empty() {
+fn best(decision: &Decision<'_>) -> Vec<String> {
+    let recommended = decision.advice().recommended();
+    if recommended.is_empty() && decision.recommendation().is_none() {
         return vec!["no measured configuration passes".to_owned()];
     }
-    recommended.iter().map(|best| format!("{}: {}", best.aim, describe(&best.assessed))).collect()
+    // The answer has named the one with the fewest messages.
+    let unnamed = recommended.iter().skip(usize::from(decision.recommendation().is_some_and(has_follow_up)));
+    let candidate = |assessed: &Assessed| decision.candidates().iter().find(|one| one.assessed == *assessed);
+    unnamed
+        .filter_map(|best| Some(format!("{}: {}", best.aim, medians(candidate(&best.assessed)?))))
+        .collect()
 }
 
 #[cfg(test)]
@@ -294,7 +336,7 @@ mod tests {
         let table = crate::summary::points(&series, &limits, crate::summary::spread);
         assert_eq!(table.header.last().map(String::as_str), Some("max < 600 ms"));
         let last: Vec<&str> = table.rows.iter().filter_map(|row| row.last()).map(String::as_str).collect();
-        assert_eq!(last, ["passed", "undecided", "failed"]);
+        assert_eq!(last, ["passed", "undecided", "missed: max"]);
         let answer = &answers(&series, &limits, None)[0];
         assert_eq!(
             answer.findings.last().unwrap(),

@@ -11,6 +11,7 @@ use bench_sweep::stats::median::Spread;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
 
+use crate::answer;
 pub use crate::compat::brief_text as text;
 use crate::headlines::{self, Lines};
 use crate::{columns, failures, summary};
@@ -25,10 +26,16 @@ pub const WIDEST: usize = 100;
 /// with `directory`.
 #[doc(hidden)]
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
+    let answers = answer::all(conclusions).into_iter().map(|line| wrapped(&line.text(conclusions), width));
+    [measurements(conclusions, directory, width)].into_iter().chain(answers).collect()
+}
+
+/// Like [`render`], without the recommendations.
+#[doc(hidden)]
+pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
     let mut text = table(conclusions, width.min(WIDEST));
     text.extend(fits(conclusions).iter().chain(&warnings(conclusions)).map(|line| wrapped(line, width)));
     failures::write(&mut text, conclusions.records(), directory, width, MAX_FAILURE_REASONS);
-    text.extend(headlines::recommendations(conclusions).iter().map(|line| wrapped(line, width)));
     text
 }
 

@@ -17,12 +17,29 @@ use crate::{markdown, summary};
 pub struct Confirmation<'a> {
     recommended: &'a BestConfiguration,
     runs: Vec<&'a RunRecord>,
+    /// The runs on which the recommendation rests, if they are known.
+    earlier: &'a [&'a RunRecord],
 }
 
 impl<'a> Confirmation<'a> {
     /// Pairs a recommendation with the runs in `series` that have its configuration.
     pub fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
-        Confirmation { recommended, runs: recommended.assessed.runs(series) }
+        Confirmation { recommended, runs: recommended.assessed.runs(series), earlier: &[] }
+    }
+
+    /// Pairs a recommendation with those of the `fresh` runs that have the configuration of its `earlier` ones.
+    #[doc(hidden)]
+    pub fn from_runs(
+        recommended: &'a BestConfiguration,
+        earlier: &'a [&'a RunRecord],
+        fresh: &'a [RunRecord],
+    ) -> Confirmation<'a> {
+        let id = earlier[0].run.configuration();
+        Confirmation {
+            recommended,
+            earlier,
+            runs: fresh.iter().filter(|one| one.run.configuration() == id).collect(),
+        }
     }
 
     /// Counts the runs that are ok and meet every limit.
@@ -72,6 +89,8 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
                 let margin = margin.map(|margin| format!(" ± {margin:.decimals$}")).unwrap_or_default();
                 format!("{mean:.decimals$}{margin}")
             });
+            let earlier = metric.def().spread(confirmation.earlier.iter().copied());
+            let predicted = earlier.map(|_| summary::spread(earlier, decimals)).or(predicted);
             let measured = Spread::of(confirmation.runs.iter().filter_map(|record| metric.of(record)));
             vec![
                 title,
@@ -85,8 +104,8 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
 }
 
 /// The legend of [`sheet`].
-pub const LEGEND: &str = "Latencies in ms. Predicted: mean of the original sweep ± prediction interval, with \
-    95 % confidence for all limits together. Measured: medians and ranges of runs made afterwards.";
+pub const LEGEND: &str =
+    "Latencies in ms. Medians and ranges: predicted by the sweep, and measured afterwards.";
 
 /// Formats the table as Markdown, followed by the limits, the warnings and the `command` that produced it.
 pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], command: &str) -> String {

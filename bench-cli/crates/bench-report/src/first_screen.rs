@@ -5,6 +5,7 @@ use bench_test::output::html::prose;
 use maud::{Markup, html};
 
 use crate::advice::Answer;
+use crate::answer::{self, Line};
 use crate::headlines::{self, Lines};
 use crate::plot::LATENCY_FIT;
 use crate::{Picture, SweepReport, figure};
@@ -25,14 +26,19 @@ pub(crate) fn section(
     plot: Option<&Picture>,
 ) -> Markup {
     let recommendations = match checked {
-        Some(answer) => answer.findings[..1].to_vec(),
-        None => headlines::recommendations(conclusions),
+        Some(answer) => vec![Line::Prose(answer.findings[0].clone())],
+        None => answer::all(conclusions),
     };
     let (lines, more) = headlines::lines(conclusions);
     html! {
         section class="first" aria-label="Summary" {
             div {
-                @for sentence in &recommendations { p class="answer" { (prose(sentence)) } }
+                @for line in &recommendations {
+                    @match line {
+                        Line::Prose(sentence) => p class="answer" { (prose(sentence)) },
+                        command => pre { code { (command.text(conclusions)) } },
+                    }
+                }
                 @for Lines { series: name, equations, cause } in lines {
                     h3 { (name) }
                     @for equation in &equations { p class="equation" { (prose(equation)) } }

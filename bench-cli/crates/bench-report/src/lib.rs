@@ -10,7 +10,8 @@
 //! |---|---|
 //! | [`summary`] | the tables of a sweep, shared by the terminal, HTML and Markdown |
 //! | [`brief`] | the short summary that fits one terminal screen |
-//! | [`headlines`] | its sentences, with which `report.html` begins too |
+//! | [`headlines`] | its fitted lines, with which `report.html` begins too |
+//! | [`answer`] | the value to use, or what must change |
 //! | [`advice`] | which configurations meet the limits, and what to measure next |
 //! | [`failures`] | failed runs grouped by reason, and how many are ok |
 //! | [`plot`] | plots as SVG, PNG and PDF |
@@ -29,6 +30,8 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
 pub mod advice;
+#[doc(hidden)]
+pub mod answer;
 #[doc(hidden)]
 pub mod benchmark;
 pub mod brief;

@@ -1,9 +1,10 @@
 //! Chooses the working directory for the commands that `report.html` shows. The page may be shared or moved,
 //! so it contains only relative paths.
 
-use std::path::{Component, Path, PathBuf};
+use std::path::{Component, Path};
 
 use bench_sweep::spec::{Node, SweepSpec};
+use bench_test::source::relative;
 
 /// The default parent of a sweep's folder.
 const RESULTS: &str = "results";
@@ -30,20 +31,16 @@ impl Location {
             && let Node::Program(program) = &spec.node
             && let Some(start) = spec.start(folder)
         {
-            return Location { folder: relative(folder, &start), landmark: program.display().to_string() };
+            let folder = relative(folder, &start).display().to_string();
+            // `.` and `..` exist in every folder.
+            let landmark =
+                program.file_name().map_or_else(|| folder.clone(), |_| program.display().to_string());
+            return Location { folder, landmark };
         }
         let above = folder.ancestors().skip(1).find(|parent| !parent.ends_with(RESULTS));
-        let folder = relative(folder, above.unwrap_or(folder));
+        let folder = relative(folder, above.unwrap_or(folder)).display().to_string();
         Location { landmark: folder.clone(), folder }
     }
-}
-
-/// Returns the path from `base` to `path`, both of which are absolute.
-fn relative(path: &Path, base: &Path) -> String {
-    let shared = path.components().zip(base.components()).take_while(|(a, b)| a == b).count();
-    let up = base.components().skip(shared).map(|_| Component::ParentDir);
-    let path: PathBuf = up.chain(path.components().skip(shared)).collect();
-    if path.as_os_str().is_empty() { ".".to_owned() } else { path.display().to_string() }
 }
 
 #[cfg(test)]
@@ -57,6 +54,6 @@ mod tests {
             [folder("/home/a/results/v1"), folder("/home/a/out"), folder("/")],
             ["results/v1", "out", "."]
         );
-        assert_eq!(relative(Path::new("/home/a/out"), Path::new("/home/a/node")), "../out");
+        assert_eq!(relative(Path::new("/home/a/out"), Path::new("/home/a/node")), Path::new("../out"));
     }
 }

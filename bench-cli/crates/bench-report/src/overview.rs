@@ -182,5 +182,5 @@ fn configuration(best: &Assessed) -> Value {
 
 /// Names limits for programs, which look for a challenge's bare name.
 fn key(limits: &Limits) -> String {
-    if limits.label().is_empty() { limits.short() } else { limits.challenge().to_owned() }
+    if limits.challenge().is_empty() { limits.short() } else { limits.challenge().to_owned() }
 }

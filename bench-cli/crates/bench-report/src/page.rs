@@ -131,7 +131,11 @@ fn parameters(records: &[RunRecord]) -> String {
 fn command_block(location: &Location, command: &str) -> Markup {
     html! {
         pre { code { (command) } }
-        p class="note" { "Run it in the folder that contains " code { (location.landmark) } "." }
+        @if location.landmark.starts_with("..") {
+            p class="note" { "Run it in the node's folder." }
+        } @else {
+            p class="note" { "Run it in the folder that contains " code { (location.landmark) } "." }
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use bench_sweep::analysis::compare::{name, pairs};
 use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::{Conclusions, FitRange, Series, caveat};
+use bench_sweep::analysis::{Conclusions, caveat};
 use bench_sweep::record::Quantile;
 
 use crate::{equation, summary};
@@ -10,20 +10,24 @@ use crate::{equation, summary};
 /// Returns a heading, and a line such as `hub, median: 0.50 ± 0.02 → 1.01 ± 0.03` for the median and the maximum of
 /// each pair of series. `None` if no series has a fitted line.
 pub fn section(
-    [(first, before), (other, after)]: [(&str, &[Series<'_>]); 2],
+    [(first, before), (other, after)]: [(&str, &Conclusions<'_>); 2],
 ) -> Option<(String, Vec<String>)> {
     let mut lines = Vec::new();
-    for (one, counterpart) in pairs(before, after).into_iter().filter(|(one, other)| one.axis == other.axis) {
-        let both = Conclusions::from_series(vec![one.clone(), counterpart.clone()], FitRange::ALL, &[]);
+    for (one, counterpart) in
+        pairs(before.series(), after.series()).into_iter().filter(|(one, other)| one.axis == other.axis)
+    {
+        let both = [(before, one), (after, counterpart)]
+            .map(|(all, own)| all.curves().iter().find(|curve| curve.series().name == own.name));
         for quantile in [Quantile::P50, Quantile::Max] {
-            let slopes = [0, 1].map(|index| slope(&both.curves()[index], quantile));
+            let slopes = both.map(|curve| slope(curve?, quantile));
             if slopes.iter().any(Option::is_some) {
                 let [from, to] = slopes.map(|slope| slope.unwrap_or_else(|| "no line".to_owned()));
                 lines.push(format!("{}, {}: {from} → {to}", name(one, counterpart), quantile.label()));
             }
         }
     }
-    let heading = format!("Slope of latency against {}, {first} → {other}", summary::axis_title(before));
+    let heading =
+        format!("Slope of latency against {}, {first} → {other}", summary::axis_title(before.series()));
     (!lines.is_empty()).then_some((heading, lines))
 }
 
@@ -37,6 +41,7 @@ fn slope(curve: &Curve<'_>, quantile: Quantile) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::analysis::{View, conclude};
     use bench_sweep::examples::example;
 
     use super::*;
@@ -44,7 +49,7 @@ mod tests {
     #[test]
     fn each_sweep_has_its_slope_or_no_line() {
         let records = [100, 200, 400, 800].map(|timeout| example(timeout, 1));
-        let (all, one) = (Series::group(&records), Series::group(&records[..1]));
+        let [all, one] = [&records[..], &records[..1]].map(|rows| conclude(rows, View::new(&[])));
         let (heading, lines) = section([("a", &all), ("b", &one)]).unwrap();
         assert_eq!(heading, "Slope of latency against timeout, a → b");
         assert_eq!(lines[0], "hub, median: 0.500 ± 0.000 → no line");

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::plural::are;
+use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::Row;
 use bench_sweep::analysis::effects::Effects;
 use bench_sweep::analysis::pareto::Standing;
@@ -92,8 +93,8 @@ fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
     legend.push('.');
     if !limits.is_empty() {
         legend.push_str(
-            " passed: the next run would meet the limits (95 % confidence); failed: the next run would miss a \
-             limit, every run missed one, or a run failed. Limits:",
+            " passed: the next run would meet the limits (95 % confidence); missed: the next run would miss \
+             this limit, or every run did; failed: a run was not correct. Limits:",
         );
     }
     legend
@@ -147,7 +148,16 @@ pub(crate) fn medians(
             );
             cells.insert(3.min(cells.len()), above.unwrap_or_else(|| "–".to_owned()));
             cells.push(format!("{}/{}", point.ok, point.runs));
-            cells.extend(verdicts.iter().map(|verdict| verdict.label().to_owned()));
+            cells.extend(verdicts.iter().zip(conclusions.limits()).map(|(verdict, limits)| {
+                let mut missed: Vec<&str> =
+                    limits.goal().missed_by(runs).iter().map(|metric| metric.label).collect();
+                // Several columns have room only for the worst miss.
+                missed.truncate(if verdicts.len() > 1 { 1 } else { missed.len() });
+                match *verdict == Verdict::Fail && point.ok == point.runs && !missed.is_empty() {
+                    true => format!("missed: {}", missed.join(", ")),
+                    false => verdict.label().to_owned(),
+                }
+            }));
             sheet.rows.push(cells);
         }
     }

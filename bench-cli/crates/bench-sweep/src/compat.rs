@@ -1,13 +1,16 @@
-//! Methods of earlier releases. Nothing in this workspace may use them, and nothing new belongs here.
+//! Methods of earlier releases, which nothing in this workspace may use, and conversions to released types.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 use bench_test::spacing::evenly_spaced;
 
 use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
-use crate::analysis::{Conclusions, FitRange, Metric, Series, Warning};
+use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, Warning};
 use crate::engine::in_process::SimulatedRun;
 use crate::record::{Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
@@ -89,6 +92,44 @@ impl Series<'_> {
     pub fn figures(&self, metric: Metric) -> Vec<(f64, f64)> {
         self.values(metric)
     }
+}
+
+/// [`Limits`] can get no field for bytes, so its released `name` ends with this and the bound.
+const BYTES_IN_NAME: &str = "max-bytes-per-op=";
+
+impl From<Limits> for Goal {
+    fn from(limits: Limits) -> Goal {
+        let (label, bytes) = limits.name.split_once(BYTES_IN_NAME).unwrap_or((limits.name, ""));
+        let (name, deviations) = label.split_once(" at ").unwrap_or((label, ""));
+        let goal = Goal {
+            challenge: Some(name.trim_end()).filter(|name| !name.is_empty()),
+            deviations: deviations.trim_end().to_owned(),
+            bounds: limits.bounds().into_iter().map(|(metric, limit)| (metric.def(), limit)).collect(),
+        };
+        goal.with(MetricDef::BYTES_PER_OP, bytes.parse().ok())
+    }
+}
+
+impl From<Goal> for Limits {
+    fn from(goal: Goal) -> Limits {
+        let bytes = goal.bound(MetricDef::BYTES_PER_OP).map(|limit| format!("{BYTES_IN_NAME}{limit}"));
+        let time = |metric| goal.bound(metric).map(|ms| Duration::from_nanos((ms * 1e6).round() as u64));
+        Limits {
+            name: interned(format!("{} {}", goal.label(), bytes.unwrap_or_default()).trim()),
+            msgs_per_op: goal.bound(MetricDef::MSGS_PER_OP),
+            median: time(MetricDef::MEDIAN),
+            max: time(MetricDef::MAX),
+        }
+    }
+}
+
+/// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
+fn interned(text: &str) -> &'static str {
+    static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let text = texts.get(text).copied().unwrap_or_else(|| text.to_owned().leak());
+    texts.insert(text);
+    text
 }
 
 impl Limits {

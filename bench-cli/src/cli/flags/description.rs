@@ -9,6 +9,7 @@ use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, Spec
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_test::errln;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::{BuildArgs, LaunchArgs, SourceArgs};
 use bench_test::options::engine::EngineKind;
@@ -264,6 +265,11 @@ impl DescriptionArgs {
         let flags = self.flags(settings, limits, build)?;
         let merged = described.clone().overlaid(challenge).overlaid(flags.clone());
         no_effect::of_respellings(&merged.file);
+        for named in self.challenge.iter().flat_map(|challenge| &challenge.limits) {
+            if merged.file.limits.iter().all(|limits| limits.challenge().is_empty()) {
+                errln!("note: your limits replace those of {}", named.challenge());
+            }
+        }
         no_effect::of_inherited(&described.file, &flags.file.node, &merged.file.node);
         if let Some(command) = described.build.command().filter(|_| merged.build.command.is_none()) {
             no_effect::of_build(command, "--bin names another program");
@@ -284,6 +290,15 @@ impl DescriptionArgs {
             ensure_same_working_directory(&spec, described)?;
         }
         Ok(spec)
+    }
+
+    /// Returns whether `spec` has the default batch timeouts, and the user has listed none.
+    pub(crate) fn has_default_timeouts(&self, spec: &SweepSpec) -> bool {
+        let (defaults, own) = (
+            Parameter::BatchTimeout.read(DEFAULT_BATCH_TIMEOUTS),
+            spec.grid.values(&Parameter::BatchTimeout),
+        );
+        self.batch_timeout.is_none() && defaults.is_ok_and(|all| all.iter().all(|one| own.contains(one)))
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.

@@ -2,6 +2,7 @@
 
 use bench_sweep::analysis::conclusions::default_limits;
 use bench_sweep::analysis::conditions::Conditions;
+use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
 use bench_test::challenge::RunLimits;
@@ -20,7 +21,7 @@ pub struct LimitArgs {
     limit: Vec<Limits>,
     #[command(flatten)]
     own: OwnLimitArgs,
-    /// Limit on bytes/op, the size of the messages between nodes per operation
+    /// Limit on bytes/op, the size of the messages between nodes per operation; adds to the other limits
     #[arg(long, value_name = "N", value_parser = bytes, hide_short_help = true)]
     max_bytes_per_op: Option<f64>,
     /// Whether no limits apply, not even stored or default ones.
@@ -48,19 +49,19 @@ impl LimitArgs {
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
         let RunLimits { msgs_per_op, median, max } = self.own.limits();
-        let own = Limits { name: "", msgs_per_op, median, max }.with_bytes_per_op(self.max_bytes_per_op);
-        let own = (!own.is_empty()).then_some(own);
-        self.limit.iter().copied().chain(own).collect()
+        let own = Limits { name: "", msgs_per_op, median, max };
+        let has_own = !own.is_empty() || self.limit.is_empty() && self.max_bytes_per_op.is_some();
+        let all = self.limit.iter().chain(has_own.then_some(&own));
+        all.map(|limits| limits.goal().with(MetricDef::BYTES_PER_OP, self.max_bytes_per_op).into()).collect()
     }
 
     /// Returns the limits to check `records` against. Limits given as flags take precedence over those in
     /// `spec`. If there are neither, the challenges' limits apply, provided that the runs use the challenges'
     /// settings.
     pub(crate) fn for_runs(&self, records: &[RunRecord], spec: Option<&SweepSpec>) -> Vec<Limits> {
-        let given = self.given();
-        let limits = match spec {
-            _ if self.are_off || !given.is_empty() => given,
-            Some(spec) if !spec.limits.is_empty() => spec.limits.clone(),
+        let limits = match Goal::overlaid(spec.map_or(&[], |spec| &spec.limits), &self.given()) {
+            _ if self.are_off => Vec::new(),
+            named if !named.is_empty() => named,
             _ => default_limits(records).to_vec(),
         };
         limits.into_iter().map(|limits| limits.at(records.iter().map(RunRecord::settings))).collect()

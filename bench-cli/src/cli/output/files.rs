@@ -4,14 +4,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
-use bench_report::advice::Answer;
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
 use bench_report::{Picture, Sweep, SweepReport, benchmark, data, markdown, page, plot};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::replace_file;
-use bench_sweep::campaign::tune;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ROUTES_FILE, RunRecord};
 use bench_test::output::wrap;
@@ -141,15 +139,8 @@ fn write_texts(
     formats: &FormatArgs,
 ) -> anyhow::Result<Vec<String>> {
     let records = report.sweep.records;
-    let searched_for = report.sweep.spec.and_then(|spec| spec.limits.first());
-    let checked = searched_for.and_then(|limits| {
-        Answer::from_checks(
-            &tune::stored_checks(&outputs.folder, records, *limits),
-            &limits.at(records.iter().map(RunRecord::settings)),
-        )
-    });
-    let mut files = vec![(REPORT, page::render(report, conclusions, checked.as_ref()))];
-    files.push((SUMMARY, markdown::render(conclusions, checked.as_ref())));
+    let mut files = vec![(REPORT, page::render(report, conclusions, None))];
+    files.push((SUMMARY, markdown::render(conclusions, None)));
     files.push((SUMMARY_CSV, data::configurations(conclusions)?));
     match data::fitted_lines(conclusions)? {
         Some(fits) => files.push((FITS_CSV, fits)),

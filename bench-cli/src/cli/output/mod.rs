@@ -1,10 +1,10 @@
 //! Terminal output and report files. This module prints a sweep's tables and recommendations.
 
+pub(crate) mod answer;
 pub mod artifacts;
 pub mod files;
 pub mod invocation;
 pub mod live;
-pub(crate) mod patch;
 pub mod progress;
 mod ticker;
 
@@ -18,9 +18,9 @@ use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use bench_test::output::{terminal, wrap};
-use bench_test::source::Source;
 use bench_test::{out, outln};
 
+use self::files::Written;
 use self::files::{Outputs, write_all};
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits;
@@ -32,40 +32,44 @@ fn absolute(folder: &Path) -> String {
     std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()).display().to_string()
 }
 
-/// Prints the tables of a finished sweep, draws its plots and writes its report.
-pub fn write_reports(
-    ended: &SweepResult,
-    directory: &Path,
-    extent: Extent,
-    limits: &LimitArgs,
-    formats: &FormatArgs,
-    plots: Plots,
-) -> anyhow::Result<()> {
-    write_reports_for(ended, (directory, None), extent, limits, formats, plots)
+/// How the results of a sweep are shown and written.
+#[derive(Clone, Copy)]
+pub(crate) struct Reports<'a> {
+    pub directory: &'a Path,
+    pub extent: Extent,
+    pub limits: &'a LimitArgs,
+    pub formats: &'a FormatArgs,
+    pub plots: Plots,
 }
 
-/// Like [`write_reports`], and writes the recommendations as patches for `source`.
-pub(crate) fn write_reports_for(
-    ended: &SweepResult,
-    (directory, source): (&Path, Option<&Source>),
-    extent: Extent,
-    limits: &LimitArgs,
-    formats: &FormatArgs,
-    plots: Plots,
-) -> anyhow::Result<()> {
-    signals::mark_runs_finished();
-    let SweepResult { records, spec, .. } = ended;
-    if records.is_empty() {
-        return Ok(());
+impl Reports<'_> {
+    /// Writes the plots, the report and the patches of a sweep, and prints its tables and its answer.
+    pub fn publish(&self, ended: &SweepResult) -> anyhow::Result<()> {
+        signals::mark_runs_finished();
+        self.conclude(ended, |conclusions, write| {
+            print(conclusions, Some(&ended.spec), self.directory, self.extent);
+            write().map(|written| written.print(self.extent))
+        })
     }
-    let limits = limits.for_runs(records, Some(spec));
-    let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
-    let conclusions = sweep.conclude(formats.fit_range());
-    print(&conclusions, Some(spec), directory, extent);
-    source.map_or(Ok(()), |source| patch::write_all(source, &conclusions, directory))?;
-    write_all(sweep, &conclusions, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?
-        .print(extent);
-    Ok(())
+
+    /// Writes the patches of a sweep that has any runs. `show` gets its conclusions, and a function that writes the other
+    /// files, which takes long for a large sweep.
+    pub fn conclude(
+        &self,
+        SweepResult { records, spec, .. }: &SweepResult,
+        show: impl FnOnce(&Conclusions<'_>, &dyn Fn() -> anyhow::Result<Written>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        if records.is_empty() {
+            return Ok(());
+        }
+        let (limits, follow_up) =
+            (self.limits.for_runs(records, Some(spec)), answer::read(self.directory, Some(spec), records));
+        let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
+        let conclusions = sweep.conclude(self.formats.fit_range()).followed_by(&follow_up);
+        let outputs = Outputs::next_to(&self.directory.join(CSV_FILE));
+        answer::write_patches(&conclusions, self.directory)?;
+        show(&conclusions, &|| write_all(sweep, &conclusions, &outputs, self.formats, self.plots))
+    }
 }
 
 /// Prints how much disk space a large sweep takes.
@@ -75,12 +79,31 @@ pub(super) fn print_size(records: &[RunRecord], options: &Options) {
 
 /// Prints the tables of a sweep, and which configurations meet the limits.
 pub fn print(conclusions: &Conclusions<'_>, spec: Option<&SweepSpec>, folder: &Path, extent: Extent) {
+    print_tables(conclusions, folder, extent);
+    print_advice(conclusions, spec, folder, extent);
+}
+
+pub(crate) fn print_tables(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
+    match extent {
+        Extent::Files => {}
+        Extent::Brief => out!("{}", brief::measurements(conclusions, folder, width())),
+        Extent::Full => outln!("{}", summary::render(conclusions, folder, prose_width()).trim_end()),
+    }
+}
+
+/// Prints the answer, and what to do next.
+pub(crate) fn print_advice(
+    conclusions: &Conclusions<'_>,
+    spec: Option<&SweepSpec>,
+    folder: &Path,
+    extent: Extent,
+) {
     let why_no_verdict =
         limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
     match extent {
         Extent::Files => return,
-        Extent::Brief => out!("{}", brief::render(conclusions, folder, width())),
-        Extent::Full => outln!("{}", summary::render(conclusions, folder, prose_width()).trim_end()),
+        Extent::Brief => answer::print(&bench_report::answer::all(conclusions), conclusions, folder),
+        Extent::Full => {}
     }
     let here = std::env::current_dir().ok();
     let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());

@@ -35,6 +35,8 @@ pub struct Screen {
     spent: Duration,
     /// Whether to withhold time estimates until a run has finished.
     needs_measurement: bool,
+    /// Whether the runs follow a grid, whose plan has been announced.
+    follows_grid: bool,
 }
 
 impl Screen {
@@ -50,6 +52,7 @@ impl Screen {
             jobs: 1,
             spent: Duration::ZERO,
             needs_measurement: false,
+            follows_grid: false,
         }
     }
 
@@ -62,6 +65,11 @@ impl Screen {
     pub(crate) fn in_rounds(self) -> Screen {
         let has_ticker = self.detail == Detail::Runs && std::io::stderr().is_terminal();
         Screen { ticker: has_ticker.then(Ticker::new), ..self }
+    }
+
+    /// Like [`Screen::in_rounds`], for the few runs that follow a grid.
+    pub(crate) fn after_grid(self) -> Screen {
+        Screen { follows_grid: true, begun: true, ..self.in_rounds() }
     }
 
     /// Withholds time estimates until a run has finished. In simulated time, the duration of a run depends on
@@ -96,7 +104,7 @@ impl Screen {
         if plan.replaced {
             artifacts::remove(plan.directory)?;
         }
-        if !(self.begun && self.ticker.is_some()) {
+        if !(self.follows_grid || self.begun && self.ticker.is_some()) {
             self.announce(plan);
         }
         self.begun = true;

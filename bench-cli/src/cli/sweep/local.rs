@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
+use bench_sweep::campaign::answer::Question;
 use bench_sweep::campaign::sweep::{End, Ended, Options, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
+use bench_test::errln;
 use bench_test::flags::shared::BuildArgs;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
@@ -14,6 +16,7 @@ use super::{SweepArgs, done};
 use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::{description, no_effect};
+use crate::cli::output::Reports;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::live::LiveReport;
 use crate::cli::output::progress::Screen;
@@ -80,13 +83,14 @@ impl LocalSweep {
         }
     }
 
-    /// Prints the tables, and writes the plots and reports, however the sweep has ended.
+    /// Prints the tables, and writes the plots and reports, however the sweep has ended. Returns whether the user
+    /// has interrupted the runs after the grid.
     pub fn report(
         &self,
         args: &SweepArgs,
         Ended { sweep, end }: &Ended,
         screen: &Screen,
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<bool> {
         let directory = &self.options.directory;
         if let Some(shard) = self.options.shard {
             // A shard has too few runs for plots, and many shards would be drawing at once.
@@ -96,18 +100,46 @@ impl LocalSweep {
                 directory.display(),
                 shell::path(&self.whole)
             ));
-        } else if self.options.stop.current() != Stop::Now {
+        } else if self.options.stop.current() != Stop::Now && !sweep.records.is_empty() {
             let limits = if let End::Futile(_) = end { &LimitArgs::none() } else { &args.limits };
-            output::write_reports_for(
-                sweep,
-                (directory, self.options.kept_node.source()),
-                args.runs.extent(),
-                limits,
-                &args.formats,
-                args.plots.plots(),
-            )?;
+            let reports = Reports { limits, ..args.reports(directory) };
+            let question = Question {
+                grid: sweep,
+                limits: &limits.for_runs(&sweep.records, Some(&sweep.spec)),
+                options: &self.options,
+            };
+            question.store_patches()?;
+            if matches!(end, End::Finished) && question.needs_runs() {
+                return self.answer(args, question, reports);
+            }
+            reports.publish(sweep)?;
             output::print_size(&sweep.records, &self.options);
         }
-        Ok(())
+        Ok(false)
+    }
+
+    /// Publishes the grid, and only then goes on to the answer. Returns whether that was interrupted.
+    fn answer(&self, args: &SweepArgs, question: Question<'_>, reports: Reports<'_>) -> anyhow::Result<bool> {
+        let (grid, Reports { directory, extent, .. }) = (question.grid, reports);
+        reports.conclude(grid, |conclusions, write| {
+            output::print_tables(conclusions, directory, extent);
+            write().map(|written| written.print(extent))
+        })?;
+        output::print_size(&grid.records, &self.options);
+        let is_open = args.description.has_default_timeouts(&self.spec);
+        if let Err(error) = question.pursue(is_open, &mut Screen::new(args.runs.detail()).after_grid()) {
+            // The exit status is that of the grid.
+            errln!("warning: the runs after the grid have ended early: {error:#}");
+        }
+        signals::mark_runs_finished();
+        question.store_patches()?;
+        if self.options.stop.current() != Stop::No {
+            return Ok(true);
+        }
+        reports.conclude(grid, |conclusions, write| {
+            output::print_advice(conclusions, Some(&grid.spec), directory, extent);
+            write().map(drop)
+        })?;
+        Ok(false)
     }
 }

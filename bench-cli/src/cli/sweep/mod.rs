@@ -34,6 +34,7 @@ use super::flags::display::{FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate::{self, FailIfArgs};
+use super::output::Reports;
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
 use super::output::{artifacts, invocation};
@@ -138,7 +139,13 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(INTERRUPTED));
     }
     let ended = measure(spec, Runs::UnlessFutile, options, &mut screen, commands)?;
-    sweep.report(args, &ended, &screen)?;
+    if sweep.report(args, &ended, &screen)? {
+        errln!(
+            "interrupted: the grid and its report are complete; to resume the search:\n  {}",
+            commands.resume
+        );
+        return Ok(ExitCode::from(INTERRUPTED));
+    }
     let resume = match ended.end {
         End::Finished => None,
         End::Interrupted => {
@@ -168,8 +175,10 @@ fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
 fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: Option<String>) -> ExitCode {
     let undecided = ended.records.iter().filter(|record| record.is_undecided()).count();
     let is_ok = !ended.stopped && ended.records.iter().all(|record| record.is_ok() || record.is_undecided());
-    let unmet =
-        unmet(&conclude(&ended.records, View::new(&ended.spec.limits))).filter(|_| args.shard.is_none());
+    let follow_up = super::output::answer::read(directory, Some(&ended.spec), &ended.records);
+    // A search may have met the limits, which the gate would not see.
+    let unmet = unmet(&conclude(&ended.records, View::new(&ended.spec.limits)))
+        .filter(|_| args.shard.is_none() && follow_up.confirmations.is_empty());
     let answer = args.fail_if.evaluate(&gate::stored(ended, directory), &args.limits, |sweep| match resume {
         Some(resume) => sweep.finished_by(resume),
         None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
@@ -230,6 +239,16 @@ pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
 }
 
 impl SweepArgs {
+    fn reports<'a>(&'a self, directory: &'a Path) -> Reports<'a> {
+        Reports {
+            directory,
+            extent: self.runs.extent(),
+            limits: &self.limits,
+            formats: &self.formats,
+            plots: self.plots.plots(),
+        }
+    }
+
     pub(super) fn existing(&self) -> Existing {
         match (self.force, self.retry_failed) {
             (true, _) => Existing::Replace,

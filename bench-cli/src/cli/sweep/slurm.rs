@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use bench_harness::plural::count;
+use bench_sweep::campaign::answer::Question;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
@@ -21,7 +22,6 @@ use clap::Args;
 
 use super::{SweepArgs, exit_status};
 use crate::cli::flags::description::{Request, Resumed};
-use crate::cli::output;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
@@ -130,14 +130,8 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         let warn = |warning: &str| errln!("warning: {warning}");
         merge::merge_reporting(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
     };
-    output::write_reports_for(
-        &ended,
-        (&directory, options.kept_node.source()),
-        args.runs.extent(),
-        &args.limits,
-        &args.formats,
-        args.plots.plots(),
-    )?;
+    Question { grid: &ended, limits: &[], options: &options }.store_patches()?;
+    args.reports(&directory).publish(&ended)?;
     if ended.stopped {
         errln!(
             "missing: {} of {}; to submit again:\n  {}",

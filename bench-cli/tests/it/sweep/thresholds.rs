@@ -15,7 +15,7 @@ fn thresholds_decide_the_exit_status() {
             3,
             "FAILED, since every:status == ok holds:",
         ),
-        (&["--max-latency", "1ms"], 0, "\nmax < 1 ms: no measured configuration passes\n"),
+        (&["--max-latency", "1ms"], 0, "\nmax < 1 ms: no timeout can pass;"),
         (&["--max-latency", "1ms", "--fail-if", "unmet"], 3, "no configuration meets max < 1 ms"),
         (&["--max-latency", "9s", "--fail-if", "unmet"], 0, "passed: a configuration meets the limits"),
         (&["--fail-if", "timer_p99_us > 1"], 3, "no run has a value of timer_p99_us"),

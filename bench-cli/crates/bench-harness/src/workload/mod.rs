@@ -12,7 +12,8 @@ mod prelude;
 mod set;
 #[cfg(test)]
 mod tests;
-mod topology;
+#[doc(hidden)]
+pub mod topology;
 mod turn;
 mod txn;
 mod unique_ids;

@@ -27,6 +27,8 @@ pub struct Figures<'c, 'a> {
     /// The series of the conclusions, under the user's names.
     series: Vec<Series<'a>>,
     on_words: Option<Vec<Series<'a>>>,
+    /// `series` with the runs that followed the grid.
+    extended: Vec<Series<'a>>,
     recommended: Vec<Recommended>,
     page: Page,
 }
@@ -46,8 +48,13 @@ impl<'c, 'a> Figures<'c, 'a> {
             // A rename of one of the words has no effect here, and is valid all the same.
             renames.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
         }
-        let recommended = Recommended::from_conclusions(conclusions, &series);
-        Ok(Figures { conclusions, series, on_words, recommended, page })
+        let extended: Vec<_> = series
+            .iter()
+            .zip(conclusions.curves())
+            .map(|(one, curve)| one.with_runs(curve.further()))
+            .collect();
+        let recommended = Recommended::from_conclusions(conclusions, &extended);
+        Ok(Figures { conclusions, series, extended, on_words, recommended, page })
     }
 
     /// Prepares several sweeps, whose series are named as by [`rename::across_sweeps`].
@@ -72,7 +79,14 @@ impl<'c, 'a> Figures<'c, 'a> {
         });
         let conclusions = combined.conclusions();
         let recommended = Recommended::from_conclusions(conclusions, &series);
-        Ok(Figures { conclusions, series, on_words: on_words.transpose()?, recommended, page })
+        Ok(Figures {
+            conclusions,
+            extended: series.clone(),
+            series,
+            on_words: on_words.transpose()?,
+            recommended,
+            page,
+        })
     }
 
     /// Draws the overview of the sweeps from which these figures were prepared: every metric against their axis. If
@@ -95,6 +109,9 @@ impl<'c, 'a> Figures<'c, 'a> {
                     && !Series::are_alternatives(&self.series) =>
             {
                 Content { series, recommended: &[], ..self.content() }
+            }
+            _ if [MESSAGES, BYTES, FRONTIER].contains(&name) => {
+                Content { series: &self.extended, ..self.content() }
             }
             _ => self.content(),
         };

@@ -165,7 +165,7 @@ impl<'a> HeatMap<'a> {
                 }
             }
         }
-        let name = if limits.label().is_empty() { "the limits" } else { limits.name };
+        let name = if limits.challenge().is_empty() { "the limits" } else { &limits.short() };
         let name = if cells.is_empty() { format!("nothing passes {name}") } else { format!("passes {name}") };
         let remark = if unclear > 0 { format!("{unclear} undecided") } else { String::new() };
         Region { cells, look, entry: Entry { symbol: Symbol::Line(look), name, remark } }

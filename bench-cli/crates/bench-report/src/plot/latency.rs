@@ -127,7 +127,9 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
             curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
             // Draw the stars of recommended configurations on the first curve, which shows the maximum
             // latency, because the limits apply to that latency.
-            let runs: Vec<_> = curves().map(|runs| (panel.series, runs)).collect();
+            let all: Vec<_> =
+                panel.curves.iter().map(|curve| [&curve.runs[..], &curve.further].concat()).collect();
+            let runs: Vec<_> = all.iter().map(|runs| (panel.series, &runs[..])).collect();
             recommended::mark(&mut chart, recommended, &runs);
             limits.iter().for_each(|limit| limit.label(&mut chart));
         }
@@ -140,7 +142,12 @@ fn axes_around(
     panels: &[LatencyPanel<'_>],
     limits: &[Limits],
 ) -> (Axis, Axis, Vec<LimitLine>, Vec<LimitLine>) {
-    let runs = || panels.iter().flat_map(|panel| &panel.curves).flat_map(|curve| &curve.runs);
+    let runs = || {
+        panels
+            .iter()
+            .flat_map(|panel| &panel.curves)
+            .flat_map(|curve| curve.runs.iter().chain(&curve.further))
+    };
 
     let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
     let lines = [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)]
@@ -162,11 +169,13 @@ struct LatencyPanel<'a> {
 struct FittedCurve<'a> {
     quantile: Quantile,
     runs: Vec<RunPoint<'a>>,
+    /// The runs that followed the grid.
+    further: Vec<RunPoint<'a>>,
     fit: Result<Fit, FitError>,
 }
 
 impl<'a> LatencyPanel<'a> {
-    fn new(series: &'a Series<'_>, curve: &Curve<'_>) -> LatencyPanel<'a> {
+    fn new(series: &'a Series<'_>, curve: &Curve<'a>) -> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
@@ -194,6 +203,7 @@ impl<'a> LatencyPanel<'a> {
             let note = |record: &RunRecord| note(self.series, record);
             let mut points = runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.runs, note);
             points.retain(|(x, _)| curve.fit.as_ref().is_ok_and(|fit| !fit.range().contains(x)));
+            points.extend(runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.further, note));
             chart.draw(points.into_iter().map(|at| shapes::hole(at, curve.look(), RADIUS)));
         }
     }
@@ -233,6 +243,14 @@ impl<'a> LatencyPanel<'a> {
                 width,
             ));
         }
+        if self.curves.iter().any(|curve| !curve.further.is_empty()) {
+            rows.extend(KeyRow::wrapped(
+                Some(KeySymbol::Hollow),
+                "hollow: run after the grid, not fitted",
+                "",
+                width,
+            ));
+        }
         if let Some(star) = Recommended::entry(recommended, [self.series]) {
             rows.extend(KeyRow::wrapped(Some(KeySymbol::Star), &star.name, "", width));
         }
@@ -245,10 +263,14 @@ impl<'a> LatencyPanel<'a> {
 }
 
 impl<'a> FittedCurve<'a> {
-    fn new(series: &'a Series<'_>, quantile: Quantile, curve: &Curve<'_>) -> FittedCurve<'a> {
+    fn new(series: &'a Series<'_>, quantile: Quantile, curve: &Curve<'a>) -> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
         let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
-        FittedCurve { quantile, runs, fit: curve.fits()[quantile as usize].1.clone() }
+        let point = |&record| {
+            Some(RunPoint { at: (series.x(record)?, milliseconds(record.latency(quantile)?)), record })
+        };
+        let further = curve.further().iter().filter(|record| record.is_ok()).filter_map(point).collect();
+        FittedCurve { quantile, runs, further, fit: curve.fits()[quantile as usize].1.clone() }
     }
 
     fn look(&self) -> Look {

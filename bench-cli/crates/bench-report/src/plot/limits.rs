@@ -25,9 +25,10 @@ impl LimitLine {
     ) -> Vec<LimitLine> {
         let metric: &MetricDef = metric.into();
         let line = |limits: &Limits| {
-            let (_, value) =
-                limits.all_bounds().into_iter().find(|&(own, value)| own == metric && value > 0.0)?;
-            let name = if limits.label().is_empty() { "limit" } else { limits.name };
+            let goal = limits.goal();
+            let value = goal.bound(metric).filter(|value| *value > 0.0)?;
+            let name =
+                if goal.challenge.is_some() && metric.is_maelstroms() { &goal.label() } else { "limit" };
             let label = format!("{name}: {} < {value} {}", metric.label, metric.unit);
             Some(LimitLine { value, label: label.trim_end().to_owned(), colour })
         };

@@ -179,7 +179,10 @@ mod tests {
     #[test]
     fn bytes_have_their_limit_and_no_model() {
         let records = [(50, 900.0), (400, 250.0)].map(|(timeout, bytes)| with_bytes(timeout, 1, bytes));
-        let (series, limits) = (Series::group(&records), [Limits::default().with_bytes_per_op(Some(300.0))]);
+        let (series, limits) = (
+            Series::group(&records),
+            [Limits::default().goal().with(MetricDef::BYTES_PER_OP, Some(300.0)).into()],
+        );
         let svg = draw_bytes(Content { limits: &limits, ..Content::of(&series) }).unwrap();
         assert!(svg.contains("Bytes against batch timeout") && svg.contains(">limit: bytes/op &lt; 300<"));
         assert!(!svg.contains("model"));

@@ -7,7 +7,6 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::{self, Point};
 use super::style::INK;
-use bench_sweep::analysis::conclusions::Choice;
 use bench_sweep::analysis::{Conclusions, Series};
 
 /// Pixels around a star's centre that labels leave free.
@@ -31,7 +30,7 @@ impl Recommended {
     pub(crate) fn from_conclusions(conclusions: &Conclusions<'_>, series: &[Series<'_>]) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
         for (_, decision) in conclusions.decisions() {
-            let Choice::Best(best) = decision.choice() else { continue };
+            let Some(best) = decision.recommendation().map(|one| &one.best) else { continue };
             for (one, is_unclear) in
                 [(best, false)].into_iter().chain(decision.contender().map(|one| (one, true)))
             {
@@ -43,7 +42,7 @@ impl Recommended {
                 };
                 let Some(x) = own.x(run) else { continue };
                 let same = all.iter_mut().find(|other| other.series == own.name && other.x == x);
-                match (same, decision.limits().label()) {
+                match (same, decision.limits().goal().label()) {
                     (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
                     (Some(same), name) if same.is_unclear == is_unclear => same.label += &format!(", {name}"),
                     (same, name) => {

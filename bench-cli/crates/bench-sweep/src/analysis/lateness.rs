@@ -10,7 +10,7 @@ use bench_test::options::durations::milliseconds;
 use bench_test::options::engine::EngineKind;
 use bench_test::runner::lateness::{self, MAX_HOPS};
 
-use super::metric::Metric;
+use super::MetricDef;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 
@@ -37,10 +37,10 @@ impl RunRecord {
 }
 
 /// Returns the lowest value that `metric` could have had if the run had not been late.
-pub(crate) fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f64> {
+pub(crate) fn lowest_if_punctual(metric: impl Into<&'static MetricDef>, record: &RunRecord) -> Option<f64> {
+    let metric = metric.into();
     let value = metric.of(record)?;
-    let is_latency = matches!(metric, Metric::P50 | Metric::P95 | Metric::Max);
-    let Some(p99) = record.measured.timer_p99.filter(|_| is_latency && record.is_late()) else {
+    let Some(p99) = record.measured.timer_p99.filter(|_| metric.is_latency() && record.is_late()) else {
         return Some(value);
     };
     let (late, latency) = (milliseconds(p99), milliseconds(record.settings().latency.mean));
@@ -53,12 +53,10 @@ impl Limits {
     /// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
     #[doc(hidden)]
     pub fn excuse(&self, record: &RunRecord) -> bool {
-        let could_be_met = |(metric, limit): (Metric, f64)| {
+        let could_be_met = |(metric, limit): (&'static MetricDef, f64)| {
             lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
         };
-        let has_few_bytes =
-            self.bytes_per_op().is_none_or(|limit| record.bytes_per_op().is_some_and(|bytes| bytes < limit));
-        has_few_bytes && self.are_exceeded_by(record) && self.bounds().into_iter().all(could_be_met)
+        self.are_exceeded_by(record) && self.goal().bounds.into_iter().all(could_be_met)
     }
 
     /// Returns those runs of one configuration by which it is held to the limits; perhaps none.
@@ -91,6 +89,7 @@ pub(super) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::analysis::Metric;
     use crate::analysis::advice::{Verdict, assess};
     use crate::analysis::{Series, Warning};
     use crate::examples::with_max;

@@ -99,26 +99,16 @@ impl Limits {
             .collect()
     }
 
-    /// Like [`Limits::bounds`], with the limit on bytes, which has no [`Metric`].
-    #[doc(hidden)]
-    pub fn all_bounds(&self) -> Vec<(&'static MetricDef, f64)> {
-        let bytes = self.bytes_per_op().map(|limit| (MetricDef::BYTES_PER_OP, limit));
-        self.bounds().into_iter().map(|(metric, limit)| (metric.def(), limit)).chain(bytes).collect()
-    }
-
     /// Returns whether `record` is ok and below every limit. Returns `false` if a metric has a limit but was
     /// not measured in the run.
     pub fn are_met_by(&self, record: &RunRecord) -> bool {
-        let below = |(metric, limit): (&MetricDef, f64)| metric.of(record).is_some_and(|value| value < limit);
-        record.is_ok() && self.all_bounds().into_iter().all(below)
+        self.goal().is_met_by(record)
     }
 
     /// Returns whether any metric of `record` is at or above its limit. Metrics that were not measured are
     /// ignored.
     pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
-        let reached =
-            |(metric, limit): (&MetricDef, f64)| metric.of(record).is_some_and(|value| value >= limit);
-        self.all_bounds().into_iter().any(reached)
+        !self.goal().missed_by(&[record]).is_empty()
     }
 }
 

@@ -97,6 +97,11 @@ impl MetricDef {
         ![Self::BYTES_PER_OP, Self::BUSIEST_SHARE].contains(&self)
     }
 
+    /// Returns whether the metric is a latency, as opposed to a cost.
+    pub fn is_latency(&self) -> bool {
+        self.unit == "ms"
+    }
+
     /// Finds the metric with this heading, in any letter case.
     pub fn from_label(label: &str) -> Option<&'static MetricDef> {
         MetricDef::ALL.iter().copied().find(|metric| metric.label.eq_ignore_ascii_case(label))

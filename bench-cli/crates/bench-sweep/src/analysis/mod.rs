@@ -6,7 +6,8 @@
 //! |---|---|
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
 //! | [`metric_table`] | what is measured in a run |
-//! | [`metric`] | which metrics are limited and compared, and whether a run stays below limits |
+//! | [`metric`] | which metrics are predicted and compared |
+//! | [`goal`] | whether a run stays below limits |
 //! | [`names`] | how a run is described, and how sweeps differ |
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
@@ -36,6 +37,7 @@ mod coverage;
 pub mod crossing;
 pub mod effects;
 pub mod fit;
+mod goal;
 pub(crate) mod lateness;
 pub mod metric;
 mod metric_table;
@@ -55,6 +57,8 @@ pub use conditions::Conditions;
 pub use fit::Fit;
 #[doc(hidden)]
 pub use fit::FitRange;
+#[doc(hidden)]
+pub use goal::Goal;
 pub use metric::Metric;
 #[doc(hidden)]
 pub use metric_table::MetricDef;

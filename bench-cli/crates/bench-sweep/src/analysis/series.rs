@@ -119,6 +119,15 @@ impl<'a> Series<'a> {
         distinct(series.iter().map(|one| one.settings.clone())).into_iter().map(of).collect()
     }
 
+    /// Returns the series with more runs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_runs(&self, runs: &[&'a RunRecord]) -> Series<'a> {
+        let mut records = [&self.records, runs].concat();
+        records.sort_by_cached_key(|record| axis_value(&self.axis, record));
+        Series { records, ..self.clone() }
+    }
+
     /// Returns the bundled node's strategy, or `None` if the series is for another node.
     pub fn strategy(&self) -> Option<StrategyKind> {
         self.records.first()?.strategy()

@@ -9,9 +9,13 @@ use bench_test::options::usage::UsageError;
 
 use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
+use crate::analysis::Series;
+use crate::analysis::advice::AIMS;
 use crate::analysis::advice::BestConfiguration;
-use crate::analysis::{Advice, Series};
-use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
+use crate::analysis::conclusions::Candidate;
+use crate::analysis::{Conclusions, Metric, View, conclude};
+use crate::record::RunRecord;
+use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest
 /// latency.
@@ -19,20 +23,38 @@ use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
 pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
-    let (series, csv) = (Series::group(&sweep.records), sweep.csv.display());
-    // The settings of a series leave out the one on the horizontal axis.
-    let varying = Parameter::varying(sweep.records.iter().map(|record| &record.run));
+    let chosen = chosen(sweep, &conclude(&sweep.records, View::new(limits)))?;
+    Ok(chosen.into_iter().map(|(best, _)| best).collect())
+}
+
+/// Like [`recommended`], with the runs of each configuration.
+#[doc(hidden)]
+pub fn chosen<'a>(
+    sweep: &StoredSweep,
+    conclusions: &Conclusions<'a>,
+) -> anyhow::Result<Vec<(BestConfiguration, Vec<&'a RunRecord>)>> {
+    let (limits, csv) = (conclusions.limits(), sweep.csv.display());
     ensure!(
-        series.iter().all(|one| one.settings == series[0].settings)
-            && !varying.iter().any(|parameter| matches!(parameter, Parameter::Setting(_))),
+        conclusions.scenarios().len() <= 1,
         "{csv} has several combinations of settings, each with its own recommendation; confirm a sweep of one combination"
     );
     ensure!(
         !limits.is_empty(),
         UsageError::new("set limits: --limit 3d, or your own, such as --max-latency 500ms")
     );
-    let of_limits = limits.iter().flat_map(|limits| Advice::on(&series, *limits).recommended());
-    let recommended: Vec<BestConfiguration> = of_limits.collect();
+    let mut recommended = Vec::new();
+    for (_, decision) in conclusions.decisions() {
+        for (metric, aim) in AIMS {
+            let answer =
+                decision.recommendation().filter(|_| metric == Metric::MsgsPerOp).map(|one| &one.best);
+            let listed = decision.advice().best(metric);
+            let best =
+                answer.or_else(|| decision.candidates().iter().find(|one| Some(&one.assessed) == listed));
+            recommended.extend(best.cloned().map(|Candidate { assessed, runs }| {
+                (BestConfiguration { limits: *decision.limits(), aim, assessed }, runs)
+            }));
+        }
+    }
     ensure!(
         !recommended.is_empty(),
         "nothing in {csv} reliably meets the limits; to see what to measure next: bench-cli plot {}",
@@ -55,7 +77,13 @@ pub fn sweep_of(sweep: &StoredSweep, recommended: &[BestConfiguration]) -> anyho
     let series = Series::group(&sweep.records);
     let records = recommended.iter().flat_map(|best| best.assessed.runs(&series));
     let runs: Vec<&RunSpec> = records.map(|record| &record.run).collect();
-    SweepSpec::like(sweep.spec.as_ref(), &runs).with_context(|| {
+    sweep_over(sweep, &runs)
+}
+
+/// Like [`sweep_of`], over the values of `runs`.
+#[doc(hidden)]
+pub fn sweep_over(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<SweepSpec> {
+    SweepSpec::like(sweep.spec.as_ref(), runs).with_context(|| {
         format!(
             "{} has no sweep.toml next to it, and its records do not say what arguments the node has at other batch timeouts",
             sweep.csv.display()
@@ -88,19 +116,4 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
         sweep.csv.display()
     );
     Ok(())
-}
-
-/// Returns the runs of `spec` whose configuration is recommended. The grid of `spec` also has their other combinations.
-#[doc(hidden)]
-pub fn runs_of(
-    spec: &SweepSpec,
-    sweep: &StoredSweep,
-    recommended: &[BestConfiguration],
-) -> anyhow::Result<Vec<RunSpec>> {
-    let series = Series::group(&sweep.records);
-    let wanted: Vec<_> = recommended.iter().filter_map(|best| best.assessed.runs(&series).pop()).collect();
-    let key = |run: &RunSpec| (run.strategy, run.batch_timeout, run.parameters.clone());
-    let mut runs = spec.runs()?;
-    runs.retain(|run| wanted.iter().any(|record| key(&record.run) == key(run)));
-    Ok(runs)
 }

@@ -3,6 +3,7 @@
 //! | module | what it does |
 //! |---|---|
 //! | [`sweep`] | executes every run of a [`SweepSpec`](crate::spec::SweepSpec), and saves the records |
+//! | `answer` | goes on from a sweep's grid to the value to use, and stores its evidence and its patch |
 //! | [`tune`] | races configurations until the best within limits is known, and checks it |
 //! | [`confirm`] | runs the configurations that a sweep recommends again |
 //! | [`parity`] | compares an engine with recorded runs, or with another engine |
@@ -11,6 +12,8 @@
 //! | [`slurm`] | executes the shards of a sweep on a Slurm cluster |
 //! | [`bundled_soak`] | searches random simulated runs for failures of the bundled node |
 
+#[doc(hidden)]
+pub mod answer;
 pub mod bundled_soak;
 pub mod confirm;
 #[doc(hidden)]

@@ -7,6 +7,7 @@ use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required};
+use crate::analysis::MetricDef;
 use crate::analysis::advice::{PROOF, Verdict};
 use crate::analysis::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
@@ -33,7 +34,7 @@ pub fn regression(
         sweeps.doubt_fewer_runs(&shared, &mut checks);
         sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
         check_limits(sweeps, limits, &mut checks);
-        if limits.iter().any(|limits| limits.bytes_per_op().is_some()) {
+        if limits.iter().any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some()) {
             check_bytes(sweeps, options.threshold, &mut checks);
         }
         let visible = check_values(sweeps, &tests, options, &mut checks);

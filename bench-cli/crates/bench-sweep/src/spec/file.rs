@@ -24,6 +24,7 @@ use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
+use crate::analysis::Goal;
 
 /// The name of the specification file in a sweep's folder.
 pub const SPEC_FILE: &str = "sweep.toml";
@@ -191,7 +192,7 @@ impl SpecFile {
             x: x.or(self.x),
             node: self.node.overlaid(node),
             parameters: self.parameters,
-            limits: if limits.is_empty() { self.limits } else { limits },
+            limits: Goal::overlaid(&self.limits, &limits),
             extends,
         }
     }

@@ -6,24 +6,20 @@ use bench_test::options::setting_table::SettingDef;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::analysis::{Goal, MetricDef};
 use crate::spec::run::are_known;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
-
-/// The flag for a limit on bytes. A new field in [`Limits`] would be a breaking change, so the limit is encoded in its
-/// name, as `max-bytes-per-op=200`.
-const BYTES_FLAG: &str = "max-bytes-per-op";
 
 /// Exclusive upper limits on a run's metrics. `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[serde(into = "LimitsTable")]
 pub struct Limits {
     /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits. In a report on
-    /// other settings than the challenge's, the difference follows: `3d at 5 nodes`. User-defined limits that
-    /// include one on bytes have that as their name: `max-bytes-per-op=200`.
+    /// other settings than the challenge's, the difference follows: `3d at 5 nodes`. A limit on bytes comes
+    /// last: `max-bytes-per-op=200`.
     pub name: &'static str,
     /// The limit on messages between nodes per operation.
     pub msgs_per_op: Option<f64>,
@@ -45,29 +41,15 @@ impl Limits {
         Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
     }
 
-    /// Adds a limit on bytes per operation to user-defined limits.
     #[doc(hidden)]
-    #[must_use]
-    pub fn with_bytes_per_op(self, limit: Option<f64>) -> Limits {
-        debug_assert!(self.label().is_empty(), "a challenge has its own limits");
-        Limits { name: limit.map_or("", |limit| interned(format!("{BYTES_FLAG}={limit}"))), ..self }
-    }
-
-    #[doc(hidden)]
-    pub fn bytes_per_op(&self) -> Option<f64> {
-        self.name.strip_prefix(BYTES_FLAG)?.strip_prefix('=')?.parse().ok()
-    }
-
-    /// Returns the name to show, which is empty for user-defined limits.
-    #[doc(hidden)]
-    pub fn label(&self) -> &'static str {
-        if self.bytes_per_op().is_some() { "" } else { self.name }
+    pub fn goal(&self) -> Goal {
+        Goal::from(*self)
     }
 
     /// Returns the challenge's name alone.
     #[doc(hidden)]
     pub fn challenge(&self) -> &'static str {
-        self.label().split(' ').next().unwrap_or_default()
+        self.goal().challenge.unwrap_or_default()
     }
 
     fn stage(&self) -> Option<&'static Stage> {
@@ -79,12 +61,7 @@ impl Limits {
     #[doc(hidden)]
     #[must_use]
     pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
-        let name = match self.differences(runs).join(", ") {
-            _ if self.label().is_empty() => self.name,
-            differences if differences.is_empty() => self.challenge(),
-            differences => interned(format!("{} at {differences}", self.challenge())),
-        };
-        Limits { name, ..self }
+        Goal { deviations: self.differences(runs).join(", "), ..self.goal() }.into()
     }
 
     /// Describes each setting in which `runs` differ from the challenge, if these are the limits of one.
@@ -123,24 +100,25 @@ impl Limits {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.all_bounds().is_empty()
+        self.goal().bounds.is_empty()
     }
 
     /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
     /// express only one set of user-defined limits, so any further sets are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
         let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
-            several.iter().partition(|limits| limits.label().is_empty());
+            several.iter().partition(|limits| limits.challenge().is_empty());
         let names = challenges.iter().map(|limits| limits.challenge()).collect::<Vec<_>>().join(",");
         let own = own.first().copied().copied().unwrap_or_default();
-        let bytes = own.bytes_per_op().map(|limit| (BYTES_FLAG, limit.to_string()));
+        let bytes = several.iter().find_map(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP));
+        let bytes = bytes.map(|limit| ("max-bytes-per-op", limit.to_string()));
         let own = RunLimits { msgs_per_op: own.msgs_per_op, median: own.median, max: own.max };
         (!names.is_empty()).then_some(("limit", names)).into_iter().chain(own.flags()).chain(bytes).collect()
     }
 
     /// Returns a heading: the challenge's name, or else the limits themselves.
     pub fn short(&self) -> String {
-        if self.label().is_empty() { self.to_string() } else { self.name.to_owned() }
+        self.goal().title()
     }
 
     /// Returns the longest batch timeout that could meet the limits, or `None` if latency is unlimited.
@@ -151,15 +129,6 @@ impl Limits {
         let bound = self.max.into_iter().chain(from_median).min()?;
         u64::try_from(bound.as_millis()).ok()
     }
-}
-
-/// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
-fn interned(text: String) -> &'static str {
-    static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let text = texts.get(text.as_str()).copied().unwrap_or_else(|| text.leak());
-    texts.insert(text);
-    text
 }
 
 /// A `[[limits]]` table of `sweep.toml`: either a challenge's name or explicit limits.
@@ -178,23 +147,25 @@ impl<'de> Deserialize<'de> for Limits {
         let LimitsTable { challenge, msgs_per_op, median_ms, max_ms, bytes_per_op } =
             Deserialize::deserialize(deserializer)?;
         let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
-        let own = Limits { name: "", msgs_per_op, median, max }.with_bytes_per_op(bytes_per_op);
+        let own = Limits { name: "", msgs_per_op, median, max };
         if challenge.is_some() && !own.is_empty() {
             return Err(D::Error::custom(
                 "a challenge has its own limits; put yours below another [[limits]]",
             ));
         }
-        challenge.map_or(Ok(own), |name| name.parse()).map_err(D::Error::custom)
+        let limits = challenge.map_or(Ok(own), |name| name.parse()).map_err(D::Error::custom)?;
+        Ok(limits.goal().with(MetricDef::BYTES_PER_OP, bytes_per_op).into())
     }
 }
 
 impl From<Limits> for LimitsTable {
     fn from(limits @ Limits { msgs_per_op, median, max, .. }: Limits) -> LimitsTable {
-        if !limits.label().is_empty() {
-            return LimitsTable { challenge: Some(limits.challenge().to_owned()), ..LimitsTable::default() };
+        let bytes_per_op = limits.goal().bound(MetricDef::BYTES_PER_OP);
+        if let Some(name) = limits.goal().challenge {
+            return LimitsTable { challenge: Some(name.to_owned()), bytes_per_op, ..LimitsTable::default() };
         }
         let [median_ms, max_ms] = [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
-        LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms, bytes_per_op: limits.bytes_per_op() }
+        LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms, bytes_per_op }
     }
 }
 
@@ -209,21 +180,7 @@ impl FromStr for Limits {
 
 impl fmt::Display for Limits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let latency =
-            |name: &str, limit: Option<Duration>| Some(format!("{name} < {} ms", limit?.as_millis()));
-        let limits: Vec<String> = [
-            self.msgs_per_op.map(|limit| format!("msgs/op < {limit:.2}")),
-            latency("median", self.median),
-            latency("max", self.max),
-            self.bytes_per_op().map(|limit| format!("bytes/op < {limit}")),
-        ]
-        .into_iter()
-        .flatten()
-        .collect();
-        match self.label() {
-            "" => f.write_str(&limits.join(", ")),
-            name => write!(f, "{name} ({})", limits.join(", ")),
-        }
+        self.goal().fmt(f)
     }
 }
 
@@ -243,14 +200,17 @@ mod tests {
 
     #[test]
     fn a_limit_on_bytes_is_shown_stored_and_repeated() {
-        let limits = Limits { msgs_per_op: Some(2.0), ..Limits::default() }.with_bytes_per_op(Some(200.5));
+        let limits = Limits { msgs_per_op: Some(2.0), ..Limits::default() };
+        let limits = Limits::from(limits.goal().with(MetricDef::BYTES_PER_OP, Some(200.5)));
         assert_eq!(limits.short(), "msgs/op < 2.00, bytes/op < 200.5");
         assert_eq!((limits.at([&Settings::default()]), limits.challenge()), (limits, ""));
         assert_eq!(Limits::flags(&[limits])[1], ("max-bytes-per-op", "200.5".to_owned()));
         let stored = toml::to_string(&limits).unwrap();
         assert_eq!(stored, "msgs_per_op = 2.0\nbytes_per_op = 200.5\n");
         assert_eq!(toml::from_str::<Limits>(&stored).unwrap(), limits);
-        assert!(toml::from_str::<Limits>("challenge = '3e'\nbytes_per_op = 1").is_err());
+        let joined = "challenge = \"3e\"\nbytes_per_op = 1.0\n";
+        assert_eq!(toml::to_string(&toml::from_str::<Limits>(joined).unwrap()).unwrap(), joined);
+        assert!(toml::from_str::<Limits>("challenge = '3e'\nmax_ms = 1").is_err());
     }
 
     #[test]

@@ -36,7 +36,27 @@ pub struct RunSpec {
     pub seed: Option<u64>,
 }
 
+/// What the runs of one configuration of a node have in common, whatever their engine, label and repetition.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ConfigurationId {
+    strategy: Option<StrategyKind>,
+    values: Vec<(String, Value)>,
+    settings: Settings,
+}
+
 impl RunSpec {
+    #[doc(hidden)]
+    pub fn configuration(&self) -> ConfigurationId {
+        ConfigurationId { strategy: self.strategy, values: self.values(), settings: self.settings.clone() }
+    }
+
+    /// Returns whether the node's parameters have all of `values`, and there are any.
+    pub(crate) fn has_values(&self, values: &[(String, Value)]) -> bool {
+        let own = self.values();
+        !values.is_empty() && values.iter().all(|value| own.contains(value))
+    }
+
     /// Returns how this run is executed.
     pub const fn backend(&self) -> Backend {
         Backend::new(self.engine, &self.node)

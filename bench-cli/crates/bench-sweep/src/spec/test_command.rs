@@ -15,6 +15,16 @@ impl SweepSpec {
     /// `program` is the name of the bench-cli executable, quoted for a shell. If `limits` belong to a
     /// challenge, the command runs that challenge.
     pub fn test_command(&self, program: &str, limits: &Limits) -> Option<String> {
+        self.seeded_test_command(program, limits, None)
+    }
+
+    /// Like [`SweepSpec::test_command`], for the one run that has `seed`.
+    pub(crate) fn seeded_test_command(
+        &self,
+        program: &str,
+        limits: &Limits,
+        seed: Option<u64>,
+    ) -> Option<String> {
         let Node::Program(bin) = &self.node else { return None };
         let run = self.first_run().ok()?;
         let mut words = vec!["test".to_owned()];
@@ -29,6 +39,7 @@ impl SweepSpec {
             }
         };
         words.extend(differing_flags(&run.settings, &implied));
+        words.extend(seed.into_iter().flat_map(|seed| ["--seed".to_owned(), seed.to_string()]));
         words.extend((self.engine != EngineKind::Simulated).then(|| "--real-time".to_owned()));
         // If a placeholder already passes the batch timeout to the node, omit the variable `BATCH_TIMEOUT_MS`.
         let mut variables = if self.mentions(BATCH_TIMEOUT) { run.env.clone() } else { run.environment() };

@@ -1,5 +1,6 @@
 //! General statistics: least squares, confidence intervals, significance tests and quantiles.
 
+pub(crate) mod ceiling;
 pub mod distribution;
 pub mod groups;
 pub mod lack_of_fit;

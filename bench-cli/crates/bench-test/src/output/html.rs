@@ -88,6 +88,8 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
                         // Show a parenthesised range or remark in small print, to leave room for more
                         // columns.
                         td { (value) " " small { "(" (remark) } }
+                    } @else if let Some(limits) = cell.strip_prefix("missed: ") {
+                        td class="failed" { "missed: " small { (limits) } }
                     } @else if cell == "passed" || cell == "failed" {
                         td class=(cell) { (cell) }
                     } @else {

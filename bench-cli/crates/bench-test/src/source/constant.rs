@@ -160,6 +160,22 @@ impl Constant {
         }
     }
 
+    /// Returns the constant as a value of the same type as `like`. Durations are whole milliseconds.
+    pub fn get(&self, like: &Value) -> Option<Value> {
+        match (&self.form, like) {
+            (Form::Word(text), _) if text.ends_with(['"', '\'', '`']) => {
+                Some(Value::typed(text.trim_matches(['"', '\'', '`'])))
+            }
+            (Form::Word(truth), _) => Some(Value::word(truth.to_lowercase())),
+            (Form::Number { value, .. }, Value::Number(_)) => Some(Value::number(*value)),
+            // 0.07 s is not exactly 70 ms.
+            _ => self
+                .ms()
+                .filter(|ms| (ms - ms.round()).abs() < 1e-6)
+                .map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64))),
+        }
+    }
+
     /// Returns whether the constant could be a batch timeout. Shorter times poll, and longer ones outlast a run.
     pub fn is_candidate(&self) -> bool {
         match (self.ms(), &self.form) {

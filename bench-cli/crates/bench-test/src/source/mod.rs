@@ -92,14 +92,6 @@ pub struct Source {
     built: Mutex<HashSet<PathBuf>>,
 }
 
-/// A source file before and after its edits.
-#[derive(Debug)]
-pub struct Change<'a> {
-    pub path: PathBuf,
-    pub old: &'a [u8],
-    pub new: Vec<u8>,
-}
-
 #[derive(Debug)]
 struct File {
     path: PathBuf,
@@ -263,6 +255,20 @@ impl Source {
         self.varied.iter().find(|varied| varied.parameter == BATCH_TIMEOUT)?.constant.ms()
     }
 
+    /// Returns the configuration that the source is as written, with the types of `like`. There is none if two constants
+    /// of one parameter differ.
+    pub fn own_values(&self, like: &Values) -> Option<Vec<(String, Value)>> {
+        let mut own = Vec::new();
+        for (name, like) in like {
+            let mut values =
+                self.varied.iter().filter(|one| one.parameter == *name).map(|one| one.constant.get(like));
+            if let Some(first) = values.next() {
+                own.push((name.clone(), first.clone().filter(|_| values.all(|other| other == first))?));
+            }
+        }
+        Some(own)
+    }
+
     fn candidates(&self) -> Vec<&Constant> {
         let is_free = |constant: &&Constant| {
             self.varied.iter().all(|varied| {
@@ -286,7 +292,9 @@ impl Source {
                     self.code(&varied.constant, None)
                 ))
             };
-            edits.extend(varied.constant.set(value).map_err(refused)?);
+            if varied.constant.get(value).as_ref() != Some(value) {
+                edits.extend(varied.constant.set(value).map_err(refused)?);
+            }
         }
         Ok(edits)
     }
@@ -359,26 +367,32 @@ impl Source {
         Ok(program)
     }
 
-    /// Returns the files that a configuration changes, and a folder that contains them all.
-    pub fn changes(&self, values: &Values) -> anyhow::Result<(Vec<Change<'_>>, PathBuf)> {
-        let edits = self.edits(values)?;
-        let changed: Vec<_> = self.contents(&edits).filter(|(file, bytes)| file.bytes != *bytes).collect();
+    /// Returns the folder in which patches apply: the current one, if it contains all of the source.
+    pub fn patch_base(&self) -> anyhow::Result<PathBuf> {
         let here = std::env::current_dir()?.canonicalize()?;
-        let has_all = |folder: &&Path| changed.iter().all(|(file, _)| file.path.starts_with(folder));
-        let base =
-            std::iter::once(&*here).chain(self.project.folder.ancestors()).find(has_all).unwrap_or(&here);
-        let base = base.to_owned();
-        let changes = changed.into_iter().map(|(file, new)| Change {
-            path: relative(&file.path, &base),
-            old: &file.bytes,
-            new,
-        });
-        Ok((changes.collect(), shown(&base)))
+        let has_all = |folder: &&Path| {
+            self.varied.iter().all(|one| self.files[one.constant.file].path.starts_with(folder))
+        };
+        Ok(std::iter::once(&*here)
+            .chain(self.project.folder.ancestors())
+            .find(has_all)
+            .unwrap_or(&here)
+            .to_owned())
+    }
+
+    /// Returns the unified diff that gives the source `values`, for `git apply` in `base`.
+    pub fn patch(&self, values: &Values, base: &Path) -> anyhow::Result<Vec<u8>> {
+        let mut patch = Vec::new();
+        for (file, new) in self.contents(&self.edits(values)?).filter(|(file, new)| file.bytes != *new) {
+            patch.extend(format!("--- a/{0}\n+++ b/{0}\n", relative(&file.path, base).display()).bytes());
+            similar::TextDiff::from_lines(&file.bytes[..], &new[..]).unified_diff().to_writer(&mut patch)?;
+        }
+        Ok(patch)
     }
 }
 
 /// Returns the path from `base` to `path`, both of which are absolute.
-fn relative(path: &Path, base: &Path) -> PathBuf {
+pub fn relative(path: &Path, base: &Path) -> PathBuf {
     let shared = path.components().zip(base.components()).take_while(|(a, b)| a == b).count();
     let up = base.components().skip(shared).map(|_| Component::ParentDir);
     Some(up.chain(path.components().skip(shared)).collect::<PathBuf>())

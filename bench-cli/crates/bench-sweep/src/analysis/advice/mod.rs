@@ -14,7 +14,8 @@ use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
 
 /// The metrics that a recommendation can minimise, each with its label.
-const AIMS: [(Metric, &str); 2] = [(Metric::MsgsPerOp, "fewest messages"), (Metric::Max, "lowest latency")];
+pub(crate) const AIMS: [(Metric, &str); 2] =
+    [(Metric::MsgsPerOp, "fewest messages"), (Metric::Max, "lowest latency")];
 
 /// A configuration that a sweep recommends.
 #[derive(Clone, Debug, PartialEq)]

@@ -140,16 +140,15 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         if evidence.is_empty() { here.to_vec() } else { evidence }
     });
     let predictors = Series { records: predictors.collect(), ..series.clone() };
-    let samples = Metric::ALL.map(|metric| Groups::of(&predictors.values(metric)));
-    let bytes = Groups::of(&predictors.values_of(MetricDef::BYTES_PER_OP));
-    let tails = limits.all_bounds().len().max(2) as f64;
+    let sample = |metric| (metric, Groups::of(&predictors.values_of(metric)));
+    let (samples, goal) = (Metric::ALL.map(|metric| sample(metric.def())), limits.goal());
+    let limited: Vec<_> = goal.bounds.iter().map(|&(metric, limit)| (sample(metric), limit)).collect();
+    let tail = (1.0 - CONFIDENCE) / limited.len().max(2) as f64;
     let assessed = |Point { x, label, runs, .. }| {
-        let figures = Metric::ALL.map(|metric| {
-            predict(&samples[metric as usize].around(x), x, (1.0 - CONFIDENCE) / tails, metric.resolution())
-        });
-        let bytes = predict(&bytes.around(x), x, (1.0 - CONFIDENCE) / tails, 0.0);
-        let of_metrics = limits.bounds().into_iter().map(|(metric, limit)| (figures[metric as usize], limit));
-        let bounds = of_metrics.chain(limits.bytes_per_op().map(|limit| (bytes, limit)));
+        let predicted =
+            |(metric, sample): &(&MetricDef, Groups)| predict(&sample.around(x), x, tail, metric.resolution);
+        let figures = samples.each_ref().map(predicted);
+        let bounds = limited.iter().map(|(sample, limit)| (predicted(sample), *limit));
         let of_bounds = bounds.map(verdict_of_bound).max().unwrap_or(Verdict::Pass);
         let verdict = verdict(&series.at(x).collect::<Vec<_>>(), of_bounds, limits);
         Assessed { series: series.name.clone(), x, label, runs, verdict, figures }
@@ -221,7 +220,11 @@ mod tests {
     #[test]
     fn bytes_are_held_to_their_limit_with_a_margin() {
         let verdict = |records: &[RunRecord], limit| {
-            assess(&Series::group(records)[0], &Limits::default().with_bytes_per_op(Some(limit)))[0].verdict
+            assess(
+                &Series::group(records)[0],
+                &Limits::default().goal().with(MetricDef::BYTES_PER_OP, Some(limit)).into(),
+            )[0]
+            .verdict
         };
         let records = [(1, 198.0), (2, 200.0), (3, 202.0)].map(|(run, bytes)| with_bytes(100, run, bytes));
         let verdicts = [250.0, 203.0, 198.0].map(|limit| verdict(&records, limit));

@@ -7,12 +7,14 @@ use crate::analysis::fit::Fits;
 use crate::analysis::series::Point;
 use crate::analysis::{Fit, FitError, FitRange, Series, breakdown};
 use crate::record::{Quantile, RunRecord};
+use crate::spec::Parameter;
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {
     series: Series<'a>,
     rows: Vec<Row<'a>>,
     fits: Fits,
+    further: Vec<&'a RunRecord>,
 }
 
 /// One configuration of a curve.
@@ -37,10 +39,27 @@ impl<'a> Curve<'a> {
     pub(super) fn new(series: Series<'a>, range: FitRange) -> Curve<'a> {
         let row = |point: Point| Row { runs: series.at(point.x).collect(), point, verdicts: Vec::new() };
         Curve {
+            further: Vec::new(),
             rows: series.by_x().into_iter().map(row).collect(),
             fits: Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile))),
             series,
         }
+    }
+
+    /// Keeps those of the `further` runs that differ from this series only along its axis.
+    pub(super) fn set_further(&mut self, further: &'a [RunRecord]) {
+        let Series { records, axis, .. } = &self.series;
+        let is_own = |other: &&RunRecord| {
+            records
+                .first()
+                .is_some_and(|own| Parameter::varying([&own.run, &other.run]).iter().all(|one| one == axis))
+        };
+        self.further = further.iter().filter(is_own).collect();
+    }
+
+    /// Returns the runs that followed the grid. They are in no row and no fit.
+    pub fn further(&self) -> &[&'a RunRecord] {
+        &self.further
     }
 
     pub fn series(&self) -> &Series<'a> {

@@ -3,12 +3,13 @@
 use bench_harness::settings::Settings;
 
 use super::curve::Curve;
+use super::{FollowUp, Recommendation, Remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series};
 use crate::record::{MaybeMissing as _, RunRecord};
-use crate::spec::Limits;
+use crate::spec::{Limits, Parameter, RunSpec};
 use crate::stats::median::Spread;
 
 /// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
@@ -17,7 +18,6 @@ pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 
 /// A configuration with its verdict.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Candidate<'a> {
     pub assessed: Assessed,
     pub runs: Vec<&'a RunRecord>,
@@ -65,6 +65,8 @@ pub struct Decision<'a> {
     contender: Option<usize>,
     is_indifferent: bool,
     crossing: Option<(String, Crossing)>,
+    pub(super) recommendation: Option<Recommendation<'a>>,
+    remedy: Option<Remedy<'a>>,
 }
 
 impl<'a> Decision<'a> {
@@ -86,8 +88,15 @@ impl<'a> Decision<'a> {
             (false, false) => format!("{}, {others}", limits.short()),
         };
         let advice = Advice::on(series, limits);
-        let candidate =
-            |assessed: &Assessed| Candidate { runs: assessed.runs(series), assessed: assessed.clone() };
+        let mut assessed = advice.assessed.iter().cloned();
+        let of_series = |one: &Series<'a>| -> Vec<Candidate<'a>> {
+            let own = assessed.by_ref().take(one.by_x().len());
+            own.map(|assessed| Candidate { runs: one.at(assessed.x).collect(), assessed }).collect()
+        };
+        let candidates: Vec<_> = series.iter().map(of_series).collect();
+        let remedies: Option<Vec<_>> =
+            candidates.iter().map(|own| Remedy::new(own, &limits.goal())).collect();
+        let remedies = remedies.filter(|_| series.iter().all(|one| one.axis == Parameter::BatchTimeout));
         let index = |one: &Assessed| advice.assessed.iter().position(|other| std::ptr::eq(one, other));
         let best = advice.best(Metric::MsgsPerOp);
         let fitted = series.iter().filter_map(|one| {
@@ -99,13 +108,49 @@ impl<'a> Decision<'a> {
         Decision {
             title,
             others,
-            candidates: advice.assessed.iter().map(candidate).collect(),
+            candidates: candidates.concat(),
+            recommendation: None,
+            remedy: remedies.into_iter().flatten().min_by_key(|remedy| remedy.shortfall),
             best: best.and_then(index),
             contender: advice.contender(series, Metric::MsgsPerOp).and_then(index),
             is_indifferent: best.is_some_and(|best| ignores_timeout(series, &best.series)),
             crossing: Crossing::of(fitted, &advice).map(|(name, crossing)| (name.to_owned(), crossing)),
             advice,
         }
+    }
+
+    /// Makes the recommendation. `extended` are the scenario's series with its further runs, if it has any.
+    pub(super) fn recommend(&mut self, extended: Option<&[Series<'a>]>, follow_up: &'a FollowUp) {
+        let all = extended.map(|series| Decision::new(*self.limits(), series, &[], &[]));
+        self.recommendation = Recommendation::new(self, all.as_ref().unwrap_or(self), follow_up);
+        if let Some(all) = all {
+            (self.remedy, self.advice.next) = (all.remedy, all.advice.next);
+        }
+        if self.is_settled() {
+            self.advice.next.clear();
+        }
+    }
+
+    /// Returns the configuration to use. Unlike [`Decision::choice`], it considers the runs that followed the grid.
+    pub fn recommendation(&self) -> Option<&Recommendation<'a>> {
+        self.recommendation.as_ref()
+    }
+
+    /// Returns what must change, if every configuration misses a limit. It is that of the most promising series.
+    pub fn remedy(&self) -> Option<&Remedy<'a>> {
+        self.remedy.as_ref()
+    }
+
+    /// Returns whether other batch timeouts need no measuring: one is confirmed, or none can pass.
+    pub fn is_settled(&self) -> bool {
+        self.recommendation().is_some_and(|best| best.confirmation.is_some())
+            || self.remedy().is_some_and(Remedy::rules_out_all_timeouts)
+    }
+
+    /// Finds the candidate with the configuration of `run`.
+    pub fn candidate(&self, run: &RunSpec) -> Option<&Candidate<'a>> {
+        let id = run.configuration();
+        self.candidates.iter().find(|one| one.runs[0].run.configuration() == id)
     }
 
     /// Names the limits and the scenario, as in `3d at 5 nodes`.
@@ -156,13 +201,15 @@ impl<'a> Decision<'a> {
 
     /// Returns an undecided configuration that needs fewer messages than the best.
     pub fn contender(&self) -> Option<&Candidate<'a>> {
-        self.contender.filter(|_| !self.is_indifferent).map(|index| &self.candidates[index])
+        self.contender
+            .filter(|_| !self.is_indifferent && !self.is_settled())
+            .map(|index| &self.candidates[index])
     }
 
     /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
     pub fn leaner(&self) -> Option<&Candidate<'a>> {
         const MIN_FACTOR: f64 = 2.0;
-        let Choice::Best(best) = self.choice() else { return None };
+        let best = &self.recommendation()?.best;
         let passing = self.candidates.iter().filter(|one| one.assessed.verdict == Verdict::Pass);
         let with_bytes = passing.filter_map(|one| Some((one, one.median(MetricDef::BYTES_PER_OP)?)));
         let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
@@ -173,7 +220,7 @@ impl<'a> Decision<'a> {
     /// Returns the msgs/op of the best configuration if it sent as many messages for only [`OPERATIONS_ON_A_MAC`], as
     /// a node that sends on a timer does. Returns `None` unless that misses the limit.
     pub fn miss_on_a_mac(&self) -> Option<f64> {
-        let Choice::Best(best) = self.choice() else { return None };
+        let best = &self.recommendation()?.best;
         let on_a_mac = |run: &&RunRecord| {
             let is_as_published = Conditions::of(run.settings()) == Conditions::Challenge
                 && run.settings().time_limit == Settings::default().time_limit;
@@ -191,7 +238,7 @@ impl<'a> Decision<'a> {
         own().count() > 1 && own().all(|one| one.x <= best.x)
     }
 
-    /// Returns the batch timeout up to which a series should pass, and its name. That is the series of the best
+    /// Returns the batch timeout at which a series reaches its first limit, and its name. That is the series of the best
     /// configuration, if there is one.
     pub fn crossing(&self) -> Option<(&str, Crossing)> {
         self.crossing.as_ref().map(|(name, crossing)| (name.as_str(), *crossing))
@@ -205,7 +252,7 @@ impl<'a> Decision<'a> {
     /// Says why `candidate` is undecided.
     pub fn obstacle(&self, Candidate { runs, .. }: &Candidate<'_>) -> Obstacle {
         let is_missing = |metric: &&MetricDef| runs.iter().any(|run| run.is_ok() && metric.of(run).is_none());
-        match self.limits().all_bounds().into_iter().map(|(metric, _)| metric).find(is_missing) {
+        match self.limits().goal().bounds.into_iter().map(|(metric, _)| metric).find(is_missing) {
             Some(metric) => Obstacle::Missing(metric),
             None if runs.len() < 2 || !runs.iter().all(|run| run.is_result() && is_evidence(run)) => {
                 Obstacle::TooFewRuns

@@ -1,4 +1,4 @@
-//! Draws all conclusions from the rows of a sweep, once. Reports, plots and gates only format or check them.
+//! Draws the conclusions from the rows of a sweep: fits, verdicts and recommendations. Reports format them.
 //!
 //! ```text
 //! rows + View ─► conclude ─► Conclusions ─┬─ a Scenario for each combination of settings ─► a Decision for each limit
@@ -11,20 +11,27 @@
 pub mod combined;
 mod curve;
 mod decision;
+mod recommendation;
+mod remedy;
 mod scenario;
 #[cfg(test)]
 mod tests;
 
 use std::cell::OnceCell;
+use std::sync::LazyLock;
 
 pub use self::curve::{Curve, Row};
 pub use self::decision::{Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub use self::recommendation::{Confirmation, FollowUp, Partitioned, Recommendation};
+pub(crate) use self::recommendation::{MIN_GAIN, with_partitions};
+pub use self::remedy::{Remedy, Shortfall};
 pub use self::scenario::Scenario;
 use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
 use super::{Conditions, FitRange, Series, Warning};
 use crate::record::RunRecord;
+use crate::spec::names::plain_name;
 use crate::spec::{Limits, Names, Parameter};
 
 /// What the user asks of the rows.
@@ -54,6 +61,8 @@ pub struct Conclusions<'a> {
     curves: Vec<Curve<'a>>,
     scenarios: Vec<Scenario<'a>>,
     warnings: Vec<Warning>,
+    fit_range: FitRange,
+    follow_up: &'a FollowUp,
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
@@ -89,6 +98,7 @@ impl<'a> Conclusions<'a> {
         limits: &[Limits],
         group: impl Fn(&Names, Vec<&'a RunRecord>) -> Vec<Series<'a>>,
     ) -> Conclusions<'a> {
+        static NOTHING: LazyLock<FollowUp> = LazyLock::new(FollowUp::default);
         let mut curves: Vec<Curve<'a>> = series.iter().map(|one| Curve::new(one.clone(), range)).collect();
         let scenarios = Scenario::all(&curves, limits, group);
         let verdicts = scenario::verdicts(&scenarios);
@@ -110,7 +120,45 @@ impl<'a> Conclusions<'a> {
             scenarios,
             standings: OnceCell::new(),
             effects: OnceCell::new(),
+            fit_range: range,
+            follow_up: &NOTHING,
         }
+        .followed_by(&NOTHING)
+    }
+
+    /// Revises the recommendations by what has followed the grid.
+    #[must_use]
+    pub fn followed_by(mut self, follow_up: &'a FollowUp) -> Conclusions<'a> {
+        self.follow_up = follow_up;
+        self.curves.iter_mut().for_each(|curve| curve.set_further(&follow_up.further));
+        self.scenarios.iter_mut().for_each(|scenario| scenario.recommend(follow_up));
+        if follow_up.source.is_some() {
+            self.name_patches();
+        }
+        self
+    }
+
+    /// Names the patch of each recommendation. The last one, which is that of 3e by default, is `best.patch`.
+    fn name_patches(&mut self) {
+        let mut is_last = true;
+        for index in (0..self.limits.len()).rev() {
+            for decision in self.scenarios.iter_mut().rev().map(|scenario| &mut scenario.decisions[index]) {
+                let title = decision.title().to_owned();
+                let Some(best) = &mut decision.recommendation else { continue };
+                let flags = best.confirmation.map(|one| &one.scenario).filter(|flags| !flags.is_empty());
+                let qualifier = flags.or((!std::mem::take(&mut is_last)).then_some(&title));
+                let qualifier = qualifier.map(|text| format!("-{}", plain_name(text).trim_matches('-')));
+                best.patch = (!best.is_own).then(|| format!("best{}.patch", qualifier.unwrap_or_default()));
+            }
+        }
+    }
+
+    pub fn follow_up(&self) -> &'a FollowUp {
+        self.follow_up
+    }
+
+    pub fn fit_range(&self) -> FitRange {
+        self.fit_range
     }
 
     /// Returns the rows, in the order in which their runs ended.

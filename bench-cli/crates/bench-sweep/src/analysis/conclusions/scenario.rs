@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use super::FollowUp;
 use super::curve::Curve;
 use super::decision::Decision;
 use crate::analysis::Series;
@@ -15,7 +16,7 @@ use crate::spec::{Limits, Names};
 pub struct Scenario<'a> {
     labels: Vec<String>,
     series: Vec<Series<'a>>,
-    decisions: Vec<Decision<'a>>,
+    pub(super) decisions: Vec<Decision<'a>>,
 }
 
 impl<'a> Scenario<'a> {
@@ -42,6 +43,18 @@ impl<'a> Scenario<'a> {
             Scenario { labels, series, decisions }
         };
         groups.into_iter().map(scenario).collect()
+    }
+
+    /// Makes the recommendation of each decision.
+    pub(super) fn recommend(&mut self, follow_up: &'a FollowUp) {
+        let settings = self.series[0].records[0].settings();
+        let mut runs: Vec<&RunRecord> =
+            follow_up.further.iter().filter(|run| run.settings() == settings).collect();
+        let extended = (!runs.is_empty()).then(|| {
+            runs.extend(self.series.iter().flat_map(|one| &one.records));
+            by_subject(&Names::among(runs.iter().map(|record| &record.run)), runs)
+        });
+        self.decisions.iter_mut().for_each(|decision| decision.recommend(extended.as_deref(), follow_up));
     }
 
     /// Lists the settings that tell this scenario from the others; empty if it is the only one.

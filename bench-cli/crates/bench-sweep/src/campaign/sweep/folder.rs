@@ -234,6 +234,12 @@ pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
     }
 }
 
+/// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
+pub(crate) fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
+    let has_rows = folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0);
+    Ok(if has_rows { StoredSweep::read(folder)?.records } else { Vec::new() })
+}
+
 /// Returns the engine of the runs already recorded in `folder`, if there are any.
 pub fn engine_in(folder: &Path) -> Option<EngineKind> {
     let rows = csv_file::read(&folder.join(CSV_FILE)).ok()?;

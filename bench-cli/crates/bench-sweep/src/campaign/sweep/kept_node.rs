@@ -15,12 +15,14 @@ use std::{fs, io};
 use anyhow::bail;
 use bench_harness::settings::NodeCommand;
 use bench_test::options::start_date::StartDate;
+use bench_test::options::value::Value;
 use bench_test::program::on_path;
 use bench_test::source::{Profile, Source};
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
 use crate::engine::programs::Programs;
+use crate::spec::SweepSpec;
 use crate::spec::description::Build;
 use crate::spec::{Node, RunSpec};
 
@@ -122,6 +124,12 @@ impl KeptNode {
     #[doc(hidden)]
     pub fn source(&self) -> Option<&Source> {
         self.source.as_deref()
+    }
+
+    /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.
+    pub(crate) fn own_values(&self, spec: &SweepSpec) -> Vec<(String, Value)> {
+        let own = || self.source()?.own_values(&spec.first_run().ok()?.values());
+        own().unwrap_or_default()
     }
 
     /// Returns the command that starts a node of `run`, after [`KeptNode::build`].

@@ -13,6 +13,7 @@ use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
     resume,
 };
+use crate::campaign::answer::manifest;
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
@@ -192,6 +193,9 @@ impl Prepared {
         // This process holds the folder's lock, so any nodes still running in it are orphans.
         let left_over = orphans::end(directory);
         let mut warnings: Vec<String> = torn.into_iter().chain(left_over).collect();
+        if replace {
+            manifest::remove(directory)?;
+        }
         if replace && runs.exists() {
             fs::remove_dir_all(&runs).with_context(|| format!("cannot remove {}", runs.display()))?;
         }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bench_test::options::durations::{DefaultUnit, parse_duration};
 
 use super::Tuner;
+use super::check_folders;
 use crate::campaign::sweep::CSV_FILE;
 use crate::record::{RunRecord, csv_file};
 
@@ -90,7 +91,8 @@ impl Tuner<'_> {
             return Ok(Duration::ZERO);
         }
         let mut records = Vec::new();
-        for folder in [vec![self.options.directory.clone()], self.earlier_checks()?].concat() {
+        for folder in [vec![self.options.directory.clone()], check_folders(&self.options.directory)].concat()
+        {
             if folder.join(CSV_FILE).exists() {
                 records.extend(csv_file::read_to_extend(&folder.join(CSV_FILE))?.records);
             }

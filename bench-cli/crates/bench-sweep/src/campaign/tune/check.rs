@@ -8,8 +8,10 @@ use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict};
 use crate::analysis::{Advice, MetricDef, Series, Warning};
+use crate::campaign::answer::manifest::Manifest;
 use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
+use crate::spec::file::SPEC_FILE;
 use crate::spec::{Limits, Names, SweepSpec};
 
 /// The number of runs in the first batch of a check.
@@ -30,14 +32,16 @@ impl Tuner<'_> {
         let candidate = self.race.candidates[leader].clone();
         let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
         self.report(0, Some(leader), observer)?;
-        observer.on(Event::Noted(&format!("check: {}", describe(found))))?;
+        let name = if self.race.follows_grid { self.name(leader) } else { describe(found) };
+        observer.on(Event::Noted(&format!("check: {name}")))?;
         let mut sweep =
             self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
         sweep.engine = self.spec.sweep.engine;
         // Use seeds that differ from those of the race and of earlier checks.
         let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
         sweep.seed = sweep.seed.wrapping_sub(earlier);
-        let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };
+        let options =
+            Options { directory: check_folder(&self.options.directory, &sweep)?, ..self.options.clone() };
         let limits = self.spec.limits;
         let keep = |records: &[RunRecord]| are_within(&limits, records);
         // Start with a few runs and keep doubling, since a bad configuration usually fails early.
@@ -54,13 +58,14 @@ impl Tuner<'_> {
             sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
             ended = sweep::run(&sweep, &options, observer)?;
         }
-        // If all runs met the limits, but too narrowly for their number, more runs decide sooner than another candidate.
+        // A candidate with headroom must keep it. Any other needs a verdict, and so more runs if it is close to a limit.
+        let had_headroom = self.race.is_safe(leader);
         let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
         let is_unclear = |records: &[RunRecord]| {
             are_within(&limits, records)
                 && assess(records, limits).is_some_and(|one| one.verdict == Verdict::Unclear)
         };
-        while sweep.grid.repetitions < most && !ended.stopped && is_unclear(&ended.records) {
+        while !had_headroom && sweep.grid.repetitions < most && !ended.stopped && is_unclear(&ended.records) {
             sweep.grid.repetitions = most.min(sweep.grid.repetitions + FIRST_CHECK_RUNS);
             ended = sweep::run(&sweep, &options, observer)?;
         }
@@ -76,18 +81,22 @@ impl Tuner<'_> {
         let missed = self.missed_by(&ended.records);
         let is_undecided = is_cut && (ended.records.is_empty() || keep(&ended.records));
         self.race.checked += ended.records.len();
+        let has_headroom = self.race.take_fresh(leader, &ended.records) && !is_cut;
         self.checks.push(ended.records);
         let Some(assessed) = assessed else {
             return Ok(if is_undecided { Check::Unfinished } else { Check::Refuted });
         };
-        if assessed.verdict == Verdict::Pass {
+        if has_headroom || !had_headroom && assessed.verdict == Verdict::Pass {
+            let assessed = Assessed { verdict: Verdict::Pass, ..assessed };
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             return Ok(Check::Confirmed(Box::new(Recommendation { configuration: assessed, sweep })));
         }
         if is_undecided {
             return Ok(Check::Unfinished);
         }
-        observer.on(Event::Noted(&format!("the check does not confirm {}", describe(&assessed))))?;
+        let why = if missed > 0.0 { "a run missed a limit" } else { "it is too close to a limit" };
+        observer
+            .on(Event::Noted(&format!("the check does not confirm {}: {why}", assessed.configuration())))?;
         self.race.refute(leader, missed);
         Ok(Check::Refuted)
     }
@@ -100,41 +109,32 @@ impl Tuner<'_> {
                 metric.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
             };
             let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
-            self.spec.limits.all_bounds().into_iter().map(ratio).fold(failed, f64::max)
+            self.spec.limits.goal().bounds.into_iter().map(ratio).fold(failed, f64::max)
         };
         records.iter().filter(|record| record.is_result()).map(over).fold(0.0, f64::max)
     }
+}
 
-    /// Returns the first `check-N` folder that is unused or already holds this check.
-    fn check_folder(&self, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
-        let mut number = 1;
-        loop {
-            let directory = self.directory_of_check(number);
-            let Some(mut there) = folder::spec_in(&directory)? else { return Ok(directory) };
-            (there.grid.repetitions, there.limits) = (sweep.grid.repetitions, sweep.limits.clone());
-            there.axis.clone_from(&sweep.axis);
-            if there == *sweep {
-                return Ok(directory);
-            }
-            number += 1;
+/// Lists the `check-N` folders of the search in `directory`.
+pub(crate) fn check_folders(directory: &Path) -> Vec<PathBuf> {
+    (1..)
+        .map(|number| directory.join(folder_name(number)))
+        .take_while(|check| check.join(SPEC_FILE).exists())
+        .collect()
+}
+
+/// Returns the first `check-N` folder in `directory` that is unused, or already holds the check `sweep`.
+pub(crate) fn check_folder(directory: &Path, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
+    let used = check_folders(directory);
+    for check in &used {
+        let Some(mut there) = folder::spec_in(check)? else { continue };
+        (there.grid.repetitions, there.limits) = (sweep.grid.repetitions, sweep.limits.clone());
+        (there.axis, there.label) = (sweep.axis.clone(), sweep.label.clone());
+        if there == *sweep {
+            return Ok(check.clone());
         }
     }
-
-    /// Lists the existing `check-N` folders.
-    pub(super) fn earlier_checks(&self) -> anyhow::Result<Vec<PathBuf>> {
-        let mut checks = Vec::new();
-        for directory in (1..).map(|number| self.directory_of_check(number)) {
-            if folder::spec_in(&directory)?.is_none() {
-                break;
-            }
-            checks.push(directory);
-        }
-        Ok(checks)
-    }
-
-    fn directory_of_check(&self, number: u32) -> PathBuf {
-        self.options.directory.join(folder_name(number))
-    }
+    Ok(directory.join(folder_name(used.len() as u32 + 1)))
 }
 
 /// Returns whether there is evidence, and all of it meets the limits.
@@ -175,10 +175,14 @@ pub struct StoredCheck {
 /// search did. A folder that holds no search has none.
 pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
     let folders = (1..).map(folder_name).take_while(|name| directory.join(name).is_dir());
+    let manifest = Manifest::read(directory).ok().flatten();
     let read = |folder: String| {
         let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
         let configuration = named_as_searched(assess(&checked, limits)?, searched.iter(), &checked[0]);
-        let is_confirmed = configuration.verdict == Verdict::Pass;
+        let is_confirmed = match manifest.as_ref().filter(|manifest| manifest.tuned == Some(limits)) {
+            Some(manifest) => manifest.confirmed.iter().any(|one| one.check == Path::new(&folder)),
+            None => configuration.verdict == Verdict::Pass,
+        };
         Some(StoredCheck { folder, configuration, is_confirmed })
     };
     folders.filter_map(read).collect()

@@ -44,6 +44,7 @@ use bench_test::parallel::cores;
 pub use self::budget::Budget;
 use self::check::Check;
 pub use self::check::{StoredCheck, stored_checks};
+pub(super) use self::check::{check_folder, check_folders};
 #[doc(hidden)]
 pub use self::edge::Edge;
 use self::race::{Cost, Race};
@@ -153,6 +154,10 @@ impl TuneSpec {
         search
     }
 
+    fn space(&self, options: &Options) -> Space {
+        Space::new(&self.search(), &options.kept_node.own_values(&self.sweep))
+    }
+
     /// Estimates the size and duration of the search, without running anything.
     ///
     /// # Errors
@@ -182,7 +187,7 @@ impl TuneSpec {
         let likely = parallel.now.map_or(jobs.min(cores().get()), NonZeroUsize::get);
         let first_look = |budget: Budget| (FIRST_ROUND_SHARE * budget.runs(likely, each) as f64) as usize;
         let most = self.budget.map_or(FIRST_CONFIGURATIONS, first_look).max(1);
-        let first = Space::new(&search).coarse(most).len();
+        let first = self.space(options).coarse(most).len();
         Ok(Outlook {
             engine: search.engine,
             most,
@@ -226,27 +231,32 @@ fn search(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
-    // Validate first, so that a problem that would prevent the final check is reported before the search.
-    let outlook = spec.outlook(options)?;
-    let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
-    let cost = if spawns_process { Cost::Seconds } else { Cost::Milliseconds };
-    let mut search = Tuner {
-        spec,
-        whole,
-        options: options.clone(),
-        outlook,
-        race: Race::new(Space::new(&spec.search()), spec.limits, spec.minimize, cost),
-        has_begun: false,
-        reused: HashSet::new(),
-        checks: Vec::new(),
-        ends: None,
-    };
+    let mut search = Tuner::new(spec, whole, options)?;
     if let Some(given) = given {
         search.reuse(given, observer)?;
     }
     if let Some(Budget::Time(time)) = spec.budget {
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
     }
+    finish(search, observer)
+}
+
+/// Continues from the runs of a `grid` along the batch timeout, and beyond the grid if it `is_open`.
+pub(super) fn follow_line(
+    spec: &TuneSpec,
+    (whole, grid): (&Grid, &[RunRecord]),
+    is_open: bool,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<TuneResult> {
+    let mut search = Tuner::new(spec, whole, options)?;
+    search.race.space.is_open = is_open;
+    search.follow(grid)?;
+    finish(search, observer)
+}
+
+/// Races and checks in turn, until a check confirms the leader.
+fn finish(mut search: Tuner<'_>, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
     let mut ending = search.race(observer)?;
     let mut recommended = None;
     while ending != Ending::Interrupted && search.checks.len() < MAX_CHECKS {
@@ -305,7 +315,25 @@ struct Tuner<'a> {
     ends: Option<Instant>,
 }
 
-impl Tuner<'_> {
+impl<'a> Tuner<'a> {
+    fn new(spec: &'a TuneSpec, whole: &'a Grid, options: &Options) -> anyhow::Result<Tuner<'a>> {
+        // Validate first, so that a problem that would prevent the final check is reported before the search.
+        let outlook = spec.outlook(options)?;
+        let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
+        let cost = if spawns_process { Cost::Seconds } else { Cost::Milliseconds };
+        Ok(Tuner {
+            spec,
+            whole,
+            options: options.clone(),
+            outlook,
+            race: Race::new(spec.space(options), spec.limits, spec.minimize, cost),
+            has_begun: false,
+            reused: HashSet::new(),
+            checks: Vec::new(),
+            ends: None,
+        })
+    }
+
     /// Returns whether the records in the folder are kept, as opposed to replaced.
     fn resumes(&self) -> bool {
         self.options.existing != Existing::Replace

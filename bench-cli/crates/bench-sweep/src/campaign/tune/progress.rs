@@ -42,6 +42,16 @@ impl Tuner<'_> {
         recent_duration(records.filter(|record| !self.reused.contains(&record.run.identity())))
     }
 
+    /// Names a candidate by its values.
+    pub(super) fn name(&self, index: usize) -> String {
+        self.race.candidates[index]
+            .point
+            .iter()
+            .map(|choice| choice.text.as_str())
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+
     /// Returns the number of runs that the search has executed, including checks.
     pub(super) fn spent(&self) -> usize {
         self.race.records().count() - self.race.reused + self.race.checked
@@ -55,7 +65,7 @@ impl Tuner<'_> {
         best: Option<usize>,
         observer: &mut impl Observer,
     ) -> anyhow::Result<()> {
-        if self.race.records().next().is_none() {
+        if self.race.records().next().is_none() || self.race.follows_grid {
             return Ok(());
         }
         let done = match self.spec.budget {

@@ -20,10 +20,12 @@
 //! confidence.
 //!
 //! This file holds the candidates and their standing. `thorough` chooses the rounds as described above, and
-//! `frugal` does where runs cost seconds. `gaps` finds the values to try between candidates.
+//! `frugal` does where runs cost seconds. `headroom` tells it how close a candidate is to the limits.
+//! `gaps` finds the values to try between candidates.
 
 mod frugal;
 mod gaps;
+mod headroom;
 #[cfg(test)]
 mod tests;
 mod thorough;
@@ -35,9 +37,10 @@ use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::{Assessed, Verdict};
-use crate::analysis::{Advice, Metric, MetricDef, Series};
+use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
-use crate::spec::{Limits, RunSpec};
+use crate::spec::Limits;
+use crate::spec::run::ConfigurationId;
 use crate::stats::groups::Groups;
 
 /// The smallest relative difference, in a parameter or a metric, that is worth searching for.
@@ -55,6 +58,10 @@ pub(super) struct Candidate {
     pub assessed: Option<Assessed>,
     /// Whether this candidate, or one very close to it, failed a check.
     pub is_refuted: bool,
+    /// The runs of its checks, if they can be compared with those of the race.
+    fresh: Vec<RunRecord>,
+    /// For each limit, the ratio to it that a further run should stay below.
+    loads: Vec<f64>,
 }
 
 /// The next round of a race.
@@ -87,13 +94,15 @@ pub(super) struct Race {
     /// close to a limit to be recommended.
     most: u32,
     pub candidates: Vec<Candidate>,
-    indices: HashMap<RunSpec, usize>,
+    indices: HashMap<ConfigurationId, usize>,
     noise: Option<RunScatter>,
     cost: Cost,
     /// How many of the candidates' runs come from an earlier sweep.
     pub reused: usize,
     /// The number of runs spent on checks.
     pub checked: usize,
+    /// Whether the race continues a whole grid, and so only moves the batch timeout.
+    pub follows_grid: bool,
 }
 
 /// The relative standard deviation of the minimised metric, pooled over all candidates.
@@ -110,7 +119,19 @@ impl Race {
             Cost::Seconds => 6,
         };
         let (candidates, indices) = (Vec::new(), HashMap::new());
-        Race { space, limits, metric, most, candidates, indices, noise: None, cost, reused: 0, checked: 0 }
+        Race {
+            space,
+            limits,
+            metric,
+            most,
+            candidates,
+            indices,
+            noise: None,
+            cost,
+            reused: 0,
+            checked: 0,
+            follows_grid: false,
+        }
     }
 
     /// Adds each configuration in `points` as a candidate, unless it already is one. Returns the indices of
@@ -122,7 +143,7 @@ impl Race {
         let mut entered = Vec::new();
         for point in points {
             let run = self.space.run(&point, 1)?;
-            if let Entry::Vacant(entry) = self.indices.entry(run.identity()) {
+            if let Entry::Vacant(entry) = self.indices.entry(run.configuration()) {
                 entry.insert(self.candidates.len());
                 entered.push(self.candidates.len());
                 self.candidates.push(Candidate {
@@ -130,6 +151,8 @@ impl Race {
                     records: Vec::new(),
                     assessed: None,
                     is_refuted: false,
+                    fresh: Vec::new(),
+                    loads: Vec::new(),
                 });
             }
         }
@@ -139,7 +162,7 @@ impl Race {
     /// Adds records to their candidates, and updates the verdicts and the noise estimate.
     pub(super) fn take(&mut self, records: impl IntoIterator<Item = RunRecord>) {
         for record in records {
-            if let Some(&index) = self.indices.get(&configuration_key(&record.run)) {
+            if let Some(&index) = self.indices.get(&record.run.configuration()) {
                 self.candidates[index].records.push(record);
             }
         }
@@ -153,6 +176,17 @@ impl Race {
         let groups = Groups::of(&(0..self.candidates.len()).flat_map(value).collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         self.noise = groups.relative_noise().map(|relative| RunScatter { relative, degrees_of_freedom });
+        self.update_loads();
+    }
+
+    /// Adds the runs of a candidate's check. Returns whether they all meet the limits, and leave enough headroom.
+    pub(super) fn take_fresh(&mut self, index: usize, records: &[RunRecord]) -> bool {
+        if self.cost == Cost::Milliseconds {
+            return false;
+        }
+        self.candidates[index].fresh = records.to_vec();
+        self.update_loads();
+        self.is_safe(index) && self.limits.evidence(records).len() > 1
     }
 
     /// Assesses every candidate that has runs. Returns each assessment with its candidate's index.
@@ -162,10 +196,8 @@ impl Race {
         let mut all = Vec::new();
         for series in Series::group(&records) {
             for assessed in Advice::on(std::slice::from_ref(&series), self.limits).assessed {
-                let index = series
-                    .at(assessed.x)
-                    .next()
-                    .and_then(|one| self.indices.get(&configuration_key(&one.run)));
+                let index =
+                    series.at(assessed.x).next().and_then(|one| self.indices.get(&one.run.configuration()));
                 all.extend(index.map(|&index| (index, assessed)));
             }
         }
@@ -179,7 +211,8 @@ impl Race {
 
     /// Returns the runs by which a candidate is held to the limits.
     fn evidence(&self, index: usize) -> Vec<&RunRecord> {
-        self.limits.evidence(&self.candidates[index].records)
+        let Candidate { records, fresh, .. } = &self.candidates[index];
+        self.limits.evidence(records.iter().chain(fresh))
     }
 
     /// Returns a candidate's mean value of the metric that the search minimises.
@@ -190,14 +223,6 @@ impl Race {
     /// Returns a candidate's mean value of the metric to minimise, or infinity if there is no measurement.
     fn score(&self, index: usize) -> f64 {
         self.mean(index).unwrap_or(f64::INFINITY)
-    }
-
-    /// Returns the ratio of a candidate's median bytes to their limit, or 0 if they have none.
-    fn bytes_load(&self, index: usize) -> f64 {
-        let Some(limit) = self.limits.bytes_per_op() else { return 0.0 };
-        MetricDef::BYTES_PER_OP
-            .spread(self.evidence(index))
-            .map_or(f64::INFINITY, |bytes| bytes.median / limit)
     }
 
     /// Returns whether a candidate can no longer meet the limits reliably.
@@ -222,9 +247,12 @@ impl Race {
         ranked
     }
 
-    /// Returns the index of the best candidate that reliably meets the limits.
+    /// Returns the index of the candidate to check: the best one that reliably meets the limits.
     pub(super) fn leader(&self) -> Option<usize> {
-        self.ranked(|index| self.meets(index)).first().copied()
+        match self.cost {
+            Cost::Milliseconds => self.ranked(|index| self.meets(index)).first().copied(),
+            Cost::Seconds => self.incumbent().or_else(|| self.safest()),
+        }
     }
 
     /// Returns the candidate that the search currently expects to recommend. Until there is one, returns the
@@ -233,15 +261,11 @@ impl Race {
     /// A better mean is not enough: a candidate that is too close to a limit is never repeated, and so never
     /// drops out.
     pub(super) fn best_so_far(&self) -> Option<usize> {
-        let expected = match self.cost {
-            Cost::Milliseconds => self.leader(),
-            Cost::Seconds => self.incumbent(),
-        };
         let is_open = |index: usize| {
             let is_repeatable = (self.candidates[index].records.len() as u32) < self.most;
             is_repeatable && !self.is_out(index) && self.mean(index).is_some()
         };
-        expected.or_else(|| self.ranked(is_open).first().copied())
+        self.leader().or_else(|| self.ranked(is_open).first().copied())
     }
 
     /// Eliminates a candidate that failed its check, along with nearby candidates. `missed` is the fraction
@@ -265,9 +289,4 @@ impl Race {
             Cost::Seconds => self.next_frugal(left),
         }
     }
-}
-
-/// Returns a key for the configuration of `run`: its first repetition, without a seed.
-fn configuration_key(run: &RunSpec) -> RunSpec {
-    RunSpec { repetition: 1, ..run.identity() }
 }

@@ -32,7 +32,7 @@ impl Tuner<'_> {
     /// same build of the node.
     pub(super) fn reuse(&mut self, given: &StoredSweep, observer: &mut impl Observer) -> anyhow::Result<()> {
         let name = given.csv.display();
-        let (points, records) = self.matching(given)?;
+        let (points, records) = self.matching(&given.records)?;
         if records.is_empty() {
             let why = format!("warning: no run of {name} is reused: none has the settings of this search");
             return observer.on(Event::Warned(&why));
@@ -54,12 +54,21 @@ impl Tuner<'_> {
         Ok(())
     }
 
+    /// Starts from the runs of a whole grid, which stay in their own folder.
+    pub(super) fn follow(&mut self, grid: &[RunRecord]) -> anyhow::Result<()> {
+        let (points, records) = self.matching(grid)?;
+        self.race.enter(points)?;
+        (self.has_begun, self.race.follows_grid, self.race.reused) = (true, true, records.len());
+        self.race.take(records);
+        Ok(())
+    }
+
     /// Returns the configurations of `given` that lie in the search space, and their finished runs. If a
     /// repetition is missing, the later ones are left out, because the search numbers them consecutively.
-    fn matching(&self, given: &StoredSweep) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
-        let ended = sweep::ended_runs(&given.records, false);
+    fn matching(&self, given: &[RunRecord]) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
+        let ended = sweep::ended_runs(given, false);
         let (mut points, mut records) = (Vec::new(), Vec::new());
-        for first in given.records.iter().filter(|record| record.run.repetition == 1) {
+        for first in given.iter().filter(|record| record.run.repetition == 1) {
             let Some(point) = self.race.space.point_of(&first.run).filter(|point| !points.contains(point))
             else {
                 continue;

@@ -5,6 +5,7 @@ use std::fs;
 use anyhow::Context as _;
 use bench_harness::plural::count;
 
+use super::check_folders;
 use super::progress::Measured;
 use super::race::Next;
 use super::{Ending, Tuner};
@@ -59,8 +60,12 @@ impl Tuner<'_> {
             Next::Settled => return Ok(Default::default()),
             Next::Try(points) => {
                 let entered = self.race.enter(points)?;
-                let purpose = format!("search: try {} once", count(entered.len(), "configuration"));
-                (entered.into_iter().map(|index| (index, 1)).collect(), purpose)
+                let runs = self.race.first_runs();
+                let purpose = match &entered[..] {
+                    [one] if self.race.follows_grid => format!("search: try {}", self.name(*one)),
+                    _ => format!("search: try {} once", count(entered.len(), "configuration")),
+                };
+                (entered.into_iter().map(|index| (index, runs)).collect(), purpose)
             }
             Next::Repeat(wanted) => {
                 let purpose =
@@ -101,7 +106,7 @@ impl Tuner<'_> {
         options: &Options,
         observer: &mut impl Observer,
     ) -> anyhow::Result<SweepResult> {
-        let earlier = if self.resumes() { Vec::new() } else { self.earlier_checks()? };
+        let earlier = if self.resumes() { Vec::new() } else { check_folders(&self.options.directory) };
         if !self.resumes() {
             folder::ensure_owned_by_sweep(&self.options.directory, &earlier)?;
         }
@@ -142,10 +147,7 @@ impl Tuner<'_> {
     pub(super) fn ended(&self, ending: Ending) -> anyhow::Result<SweepResult> {
         let stopped = ending == Ending::Interrupted;
         let spec = self.tried()?;
-        let records = match self.resumes() && self.options.directory.join(CSV_FILE).exists() {
-            true => StoredSweep::read(&self.options.directory)?.records,
-            false => Vec::new(),
-        };
+        let records = if self.resumes() { folder::records_in(&self.options.directory)? } else { Vec::new() };
         Ok(SweepResult { planned: records.len(), spec, records, stopped })
     }
 }

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::value::{Number, Value};
+use bench_test::source::Values;
 use bench_test::spacing::evenly_spaced;
 
 use crate::spec::sample::{coordinates, sample};
@@ -34,6 +36,10 @@ pub(super) struct Space {
     /// The sweep over all values that were given.
     sweep: SweepSpec,
     axes: Vec<Dimension>,
+    /// The values that the node's source has. They may lie outside the given range.
+    own: Vec<(String, Value)>,
+    /// Whether batch timeouts outside the given range may be tried.
+    pub is_open: bool,
 }
 
 impl Dimension {
@@ -75,7 +81,13 @@ impl Dimension {
     /// test setting, as opposed to a parameter of the node, only values that the user listed are considered.
     fn towards(&self, from: &Choice, to: &Choice, fraction: f64) -> Option<Choice> {
         let (start, end) = (from.value.size()?, to.value.size()?);
-        let wanted = start + fraction * (end - start);
+        let mut wanted = start + fraction * (end - start);
+        if let Value::Duration(_) = from.value {
+            wanted = round_timeout(wanted, start);
+            if wanted == start {
+                return None;
+            }
+        }
         let is_setting = matches!(self.parameter, Parameter::Setting(_));
         let rounded = [wanted, wanted.ceil()].into_iter().filter(|_| !is_setting);
         let choices = self.values.iter().cloned().chain(rounded.filter_map(|size| self.interpolated(size)));
@@ -101,6 +113,18 @@ impl Dimension {
     }
 }
 
+/// Rounds a duration in milliseconds to a value that a person would write, in the direction of `safe`.
+pub(super) fn round_timeout(ms: f64, safe: f64) -> f64 {
+    let step = match ms {
+        ..30.0 => 1.0,
+        ..300.0 => 5.0,
+        ..1000.0 => 10.0,
+        ..3000.0 => 50.0,
+        _ => 100.0,
+    };
+    if safe < ms { ((ms / step).floor() * step).max(safe) } else { ((ms / step).ceil() * step).min(safe) }
+}
+
 /// Rounds to three significant digits.
 fn rounded(value: f64) -> f64 {
     format!("{value:.2e}").parse().unwrap_or(value)
@@ -108,11 +132,53 @@ fn rounded(value: f64) -> f64 {
 
 impl Space {
     /// Creates a space from the parameters of `sweep` that have several values.
-    pub(super) fn new(sweep: &SweepSpec) -> Space {
-        let several = sweep.grid.axes.iter().filter(|(_, values)| values.len() > 1);
+    /// `own` are the values of the node's source, if it has one.
+    pub(super) fn new(sweep: &SweepSpec, own: &Values) -> Space {
+        let several = sweep.grid.axes.iter().filter(|(parameter, values)| {
+            values.len() > 1
+                || own.iter().any(|(name, value)| name == parameter.name() && *value != values[0].value)
+        });
         let axes =
             several.map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone())).collect();
-        Space { sweep: sweep.clone(), axes }
+        Space { sweep: sweep.clone(), axes, own: own.to_vec(), is_open: false }
+    }
+
+    fn own_choice(&self, axis: &Dimension) -> Option<Choice> {
+        let (_, value) = self.own.iter().find(|(name, _)| name == axis.parameter.name())?;
+        Some(
+            axis.values
+                .iter()
+                .find(|one| one.value == *value)
+                .cloned()
+                .unwrap_or_else(|| value.clone().into()),
+        )
+    }
+
+    /// Returns whether `run` has the values of the node's source.
+    pub(super) fn is_own(&self, run: &RunSpec) -> bool {
+        run.has_values(&self.own)
+    }
+
+    /// Returns whether the search may propose `point`.
+    pub(super) fn contains(&self, point: &Configuration) -> bool {
+        self.axes.iter().zip(point).all(|(axis, choice)| {
+            let is_between = axis.is_numeric
+                && (&axis.values[0].value..&axis.values[axis.values.len() - 1].value)
+                    .contains(&&choice.value);
+            is_between
+                || axis.values.contains(choice)
+                || self.is_open && axis.parameter == Parameter::BatchTimeout
+        })
+    }
+
+    /// Returns the index of the batch timeout among the axes.
+    pub(super) fn timeout_axis(&self) -> Option<usize> {
+        self.axes.iter().position(|axis| axis.parameter == Parameter::BatchTimeout)
+    }
+
+    /// Returns the engine of the search.
+    pub(super) fn engine(&self) -> EngineKind {
+        self.sweep.engine
     }
 
     /// Returns the number of parameters that have several values.
@@ -124,7 +190,9 @@ impl Space {
     pub(super) fn point_of(&self, run: &RunSpec) -> Option<Configuration> {
         let choice = |axis: &Dimension| {
             let value = axis.parameter.of(run)?;
-            if let Some(given) = axis.values.iter().find(|one| one.value == value) {
+            if let Some(given) =
+                axis.values.iter().chain(&self.own_choice(axis)).find(|one| one.value == value)
+            {
                 return Some(given.clone());
             }
             let is_inside = axis.values.first()?.value < value && value < axis.values.last()?.value;
@@ -173,7 +241,15 @@ impl Space {
             let along = coordinates(&lengths, index);
             axes.iter().zip(along).map(|(values, index)| values[index].clone()).collect()
         };
-        indices.into_iter().map(point).collect()
+        let own =
+            self.axes.iter().map(|axis| self.own_choice(axis).unwrap_or_else(|| axis.values[0].clone()));
+        let mut points: Vec<Configuration> = indices.into_iter().map(point).collect();
+        let own: Configuration = own.collect();
+        if !self.own.is_empty() && !points.contains(&own) {
+            // First, so that no budget cuts it off.
+            points.insert(0, own);
+        }
+        points
     }
 
     /// Returns the midpoint of two configurations that differ only along `axis`.
@@ -246,7 +322,7 @@ impl Space {
     /// If the node's arguments cannot be built.
     pub(super) fn run(&self, point: &Configuration, repetition: u32) -> anyhow::Result<RunSpec> {
         let sweep = self.sweep_of(std::iter::once(point), 1);
-        let run = RunSpec { repetition, ..sweep.first_run()?.identity() };
+        let run = RunSpec { repetition, ..sweep.first_run()? };
         Ok(RunSpec { seed: sweep.engine.takes_seed().then(|| run.seed_from(sweep.seed)), ..run })
     }
 }

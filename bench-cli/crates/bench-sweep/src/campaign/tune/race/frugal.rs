@@ -1,31 +1,30 @@
-//! Chooses the next runs when each run starts processes, and so costs seconds.
+//! Chooses the next runs when each run starts processes, and so costs seconds. `sweep` and `tune` share this search.
 //!
-//! The default strategy repeats every candidate that may be the best. To save runs, this one repeats only the
-//! *incumbent*: the best candidate whose runs so far predict that it meets the limits. It looks for better
-//! candidates with single runs, by interpolating where the predicted upper bound reaches a limit (regula
-//! falsi). It does not try to get within a few per cent of a limit, where a verdict would take tens of runs.
+//! The *incumbent* is the best candidate that has headroom. The search follows the line through it and its neighbour
+//! to where that headroom is used up (regula falsi), and measures there. It does not try to get within a few per cent
+//! of a limit, where a verdict would take tens of runs.
+
+use std::time::Duration;
+
+use bench_test::options::value::Value;
 
 use super::{Next, Race};
-use crate::analysis::Metric;
-use crate::campaign::tune::space::Configuration;
-use crate::stats::groups::Groups;
+use crate::analysis::conclusions::MIN_GAIN;
+use crate::campaign::tune::space::{Configuration, round_timeout};
 
-/// The smallest relative improvement that is worth a new candidate.
-const MIN_GAIN: f64 = 0.03;
-/// The relative standard deviation to assume until repeated runs have measured it. In later estimates, this
-/// prior counts as one repetition.
-const PRIOR_NOISE: f64 = 0.02;
-/// The safety margin: how many standard deviations a candidate's mean should be below each limit. The
-/// prediction interval of six runs needs 3.1, and the rest allows for error in the estimated deviation.
-const HEADROOM: f64 = 3.5;
-/// The number of runs after which the search starts to widen its safety margin, so that it ends sooner. This
-/// number is multiplied by the square of the number of parameters.
-const PATIENCE: usize = 16;
-/// Once the search has exceeded its `PATIENCE`, the safety margin grows by one standard deviation for every
-/// `RUNS_PER_DEVIATION` further runs.
-const RUNS_PER_DEVIATION: f64 = 3.0;
-/// The number of runs to add to a candidate in one round of repetitions.
-const STEP: u32 = 3;
+/// The load to aim for. It is just below 1, so that most attempts pass.
+const TARGET_LOAD: f64 = 0.985;
+
+/// The number of runs, checks included, after which no new candidate is tried: from scratch, and after a grid.
+const MAX_RUNS: usize = 24;
+const MAX_RUNS_AFTER_GRID: usize = 10;
+
+/// How far a line is followed beyond the measured batch timeouts in one round, as a factor.
+const MAX_REACH: f64 = 5.0;
+
+/// The number of runs that the incumbent needs before its check, if no grid has measured the noise.
+const MIN_RUNS: u32 = 3;
+
 /// The maximum number of new candidates in one round.
 const MAX_NEW: usize = 2;
 
@@ -33,165 +32,170 @@ impl Race {
     /// Chooses the next round, given that the budget allows `left` more runs.
     pub(super) fn next_frugal(&self, left: usize) -> Next {
         let unmeasured = |index: usize| self.evidence(index).is_empty() && !self.is_out(index);
-        let is_disturbed = |index| unmeasured(index) && (1..STEP).contains(&self.runs(index));
+        let is_disturbed = |index| unmeasured(index) && (1..MIN_RUNS).contains(&self.runs(index));
         if let Some(&index) = self.ranked(is_disturbed).first() {
-            return self.repeat(index);
+            return Next::Repeat(vec![(index, MIN_RUNS)]);
         }
-        let Some(incumbent) = self.incumbent() else {
-            return self.without_incumbent();
+        let needed = if self.follows_grid { self.first_runs() } else { MIN_RUNS };
+        let unproven = self.leader().filter(|&leader| self.runs(leader) < needed);
+        let points = match self.incumbent() {
+            _ if self.is_overdue() || unproven.is_some() && left < needed as usize => Vec::new(),
+            Some(incumbent) => self.improvements(incumbent),
+            None => self.rescues(),
         };
-        let is_established = self.is_established(incumbent);
-        if !is_established && left <= self.most as usize {
-            return self.repeat(incumbent);
-        }
-        let is_overdue = self.overrun() > self.patience() / 4;
-        if is_overdue && self.leader().is_some() {
-            return Next::Settled;
-        }
-        let points = self.improvements(incumbent);
-        match (points.is_empty(), is_established) {
-            (false, _) => Next::Try(points),
-            (true, false) => self.repeat(incumbent),
-            (true, true) => Next::Settled,
+        match unproven {
+            _ if !points.is_empty() => Next::Try(points),
+            Some(leader) => Next::Repeat(vec![(leader, needed)]),
+            None => Next::Settled,
         }
     }
 
-    /// Returns the best candidate that is expected to meet the limits.
+    /// Returns the number of runs that a new candidate gets. After a grid it is near the answer, so two save a round.
+    pub(in crate::campaign::tune) fn first_runs(&self) -> u32 {
+        if self.follows_grid { 2 } else { 1 }
+    }
+
+    /// Returns the best candidate that is expected to meet the limits. The source's own values win a tie.
     pub(super) fn incumbent(&self) -> Option<usize> {
-        self.ranked(|index| self.is_safe(index)).first().copied()
+        let safe = self.ranked(|index| self.is_safe(index));
+        let best = *safe.first()?;
+        let is_as_good =
+            |&own: &usize| self.is_own(own) && self.score(own) * (1.0 - MIN_GAIN) <= self.score(best);
+        Some(safe.into_iter().find(is_as_good).unwrap_or(best))
     }
 
     fn runs(&self, index: usize) -> u32 {
         self.candidates[index].records.len() as u32
     }
 
-    fn repeat(&self, index: usize) -> Next {
-        Next::Repeat(vec![(index, (self.runs(index) + 1).next_multiple_of(STEP).min(self.most))])
-    }
-
-    fn patience(&self) -> usize {
-        PATIENCE * self.space.dimensions().max(1).pow(2)
-    }
-
-    /// Returns by how many runs the search has exceeded `patience()`. Runs of failed checks count as well.
-    fn overrun(&self) -> usize {
-        (self.records().count() - self.reused + self.checked).saturating_sub(self.patience())
-    }
-
-    /// Returns the largest ratio of any of a candidate's metrics to that metric's limit. Each metric is taken
-    /// as its mean plus `deviations` standard deviations.
-    fn load(&self, index: usize, deviations: f64) -> f64 {
-        let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
-        let ratio = |(metric, limit): (Metric, f64)| {
-            let Some(predicted) = assessed.predicted(metric) else { return f64::INFINITY };
-            predicted.mean * (1.0 + deviations * self.noise_near(metric, predicted.mean)) / limit
+    fn is_overdue(&self) -> bool {
+        let most = if self.follows_grid {
+            MAX_RUNS_AFTER_GRID
+        } else {
+            MAX_RUNS * self.space.dimensions().max(1).pow(2)
         };
-        self.limits.bounds().into_iter().map(ratio).fold(self.bytes_load(index), f64::max)
+        self.records().count() - self.reused + self.checked >= most
     }
 
-    /// Adds the current safety margin to each of the candidate's metrics, divides by that metric's limit, and
-    /// returns the largest ratio. A result below 1 predicts that the candidate meets the limits.
-    fn bound(&self, index: usize) -> f64 {
-        self.load(index, HEADROOM + self.overrun() as f64 / RUNS_PER_DEVIATION)
+    /// Returns the lines along which the search may move, each with its axis.
+    fn open_lines(&self) -> impl Iterator<Item = (usize, Vec<usize>)> {
+        let axes = self
+            .space
+            .numeric()
+            .filter(|&axis| !self.follows_grid || Some(axis) == self.space.timeout_axis());
+        axes.flat_map(|axis| self.lines(axis).into_iter().map(move |line| (axis, line)))
     }
 
-    /// Pools the relative standard deviation of `metric` over the candidates whose mean is similar to `mean`.
-    fn noise_near(&self, metric: Metric, mean: f64) -> f64 {
-        let mut points = Vec::new();
-        for (index, one) in self.candidates.iter().enumerate() {
-            let own = one.assessed.as_ref().and_then(|assessed| assessed.predicted(metric));
-            if own.is_some_and(|own| (mean / 1.5..=mean * 1.5).contains(&own.mean)) {
-                points.extend(
-                    self.evidence(index)
-                        .into_iter()
-                        .filter_map(|record| Some((index as f64, metric.of(record)?))),
-                );
-            }
-        }
-        let groups = Groups::of(&points);
-        let weight = groups.degrees_of_freedom() as f64;
-        let measured = groups.relative_noise().unwrap_or_default();
-        ((PRIOR_NOISE.powi(2) + weight * measured.powi(2)) / (1.0 + weight)).sqrt()
-    }
-
-    /// Returns whether a candidate meets the limits reliably, or is expected to after more runs.
-    fn is_safe(&self, index: usize) -> bool {
-        self.meets(index) || !self.is_out(index) && self.runs(index) < self.most && self.bound(index) < 1.0
-    }
-
-    /// Returns whether a candidate is ready for the final check. A small number of runs may all pass by luck,
-    /// so a candidate needs the maximum number of runs unless it is well within the limits.
-    fn is_established(&self, index: usize) -> bool {
-        self.meets(index) && (self.runs(index) >= self.most || self.load(index, 1.5 * HEADROOM) < 1.0)
-    }
-
-    /// Chooses the next round when no candidate is expected to meet the limits. Repeats the most promising
-    /// candidate, or else tries new configurations near the one that comes closest to the limits.
-    fn without_incumbent(&self) -> Next {
-        if self.overrun() >= self.patience() {
-            return Next::Settled;
-        }
-        let open = self.ranked(|index| !self.is_out(index) && self.runs(index) < self.most);
-        if let Some(index) = open.into_iter().min_by(|&a, &b| self.bound(a).total_cmp(&self.bound(b))) {
-            return self.repeat(index);
-        }
-        let mut points = self.midpoints();
-        points.truncate(MAX_NEW);
-        if points.is_empty() { Next::Settled } else { Next::Try(points) }
-    }
-
-    /// Returns new configurations that may beat `incumbent`, the best candidate expected to meet the limits.
-    fn improvements(&self, incumbent: usize) -> Vec<Configuration> {
-        let bar = self.score(incumbent) * (1.0 - MIN_GAIN);
-        let mut boundaries = Vec::new();
-        let mut nearby = Vec::new();
-        let mut explored = Vec::new();
-        for axis in self.space.numeric() {
-            for line in self.lines(axis) {
-                let both_ways = line.windows(2).flat_map(|pair| [(pair[0], pair[1]), (pair[1], pair[0])]);
-                boundaries.extend(both_ways.filter_map(|(from, to)| self.boundary(axis, from, to)));
-                if line.len() > 1 && line.contains(&incumbent) {
-                    nearby.extend(self.valley(axis, &line, incumbent));
-                    explored.push(axis);
-                }
-            }
-        }
-        boundaries.retain(|(score, _)| *score < bar);
-        boundaries.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let mut points = self.new_points(boundaries.into_iter().map(|(_, point)| point).collect());
-        points.truncate(MAX_NEW);
-        if points.is_empty() && self.overrun() == 0 {
-            // Look for neighbours only along unexplored axes. The loop above has already covered the others.
-            let own = &self.candidates[incumbent].point;
-            let around = self.space.around(own, self.candidates.iter().map(|one| &one.point));
-            let is_unexplored = |point: &Configuration| explored.iter().all(|&axis| point[axis] == own[axis]);
-            nearby.extend(around.into_iter().filter(is_unexplored));
-            return self.new_points(nearby);
-        }
+    /// Returns the new ones among the `scored` configurations with the lowest scores.
+    fn most_promising(&self, mut scored: Vec<(f64, Configuration)>) -> Vec<Configuration> {
+        scored.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let mut points = self.new_points(scored.into_iter().map(|(_, point)| point).collect());
+        points.truncate(if self.follows_grid { 1 } else { MAX_NEW });
         points
     }
 
-    /// Estimates how far `axis` can move from the candidate `from`, which is expected to meet the limits,
-    /// towards its neighbour `to`, which is not. Returns the estimated score and the configuration at that
-    /// boundary.
+    /// Returns new configurations that may meet the limits, while no candidate is expected to.
+    fn rescues(&self) -> Vec<Configuration> {
+        let mut scored = Vec::new();
+        for (axis, line) in self.open_lines() {
+            scored.extend(self.extrapolations(axis, &line));
+            for pair in line.windows(2) {
+                // Between too many messages and too high a latency, both limits may be met.
+                let (low, high) = (&self.candidates[pair[0]], &self.candidates[pair[1]]);
+                let is_bracket = low.loads.iter().zip(&high.loads).all(|(a, b)| a.min(*b) < 1.0);
+                let reach =
+                    self.reach(pair[0], pair[1]).filter(|reach| is_bracket && (0.0..1.0).contains(reach));
+                let point = reach.and_then(|reach| self.space.towards(axis, &low.point, &high.point, reach));
+                scored.extend(point.map(|point| (self.score(pair[0]), point)));
+            }
+        }
+        match self.most_promising(scored) {
+            none if none.is_empty() && !self.follows_grid && self.safest().is_none() => {
+                self.midpoints().into_iter().take(MAX_NEW).collect()
+            }
+            points => points,
+        }
+    }
+
+    /// Returns new configurations that may beat `incumbent`.
+    fn improvements(&self, incumbent: usize) -> Vec<Configuration> {
+        let (mut scored, mut nearby, mut explored) = (Vec::new(), Vec::new(), Vec::new());
+        for (axis, line) in self.open_lines() {
+            let both_ways = line.windows(2).flat_map(|pair| [(pair[0], pair[1]), (pair[1], pair[0])]);
+            scored.extend(both_ways.filter_map(|(from, to)| self.boundary(axis, from, to)));
+            scored.extend(self.extrapolations(axis, &line));
+            if line.len() > 1 && line.contains(&incumbent) {
+                nearby.extend(self.valley(axis, &line, incumbent));
+                explored.push(axis);
+            }
+        }
+        scored.retain(|(score, _)| *score < self.score(incumbent) * (1.0 - MIN_GAIN));
+        let points = self.most_promising(scored);
+        if !points.is_empty() || self.follows_grid {
+            return points;
+        }
+        let own = &self.candidates[incumbent].point;
+        let around = self.space.around(own, self.candidates.iter().map(|one| &one.point));
+        nearby
+            .extend(around.into_iter().filter(|point| explored.iter().all(|&axis| point[axis] == own[axis])));
+        self.new_points(nearby)
+    }
+
+    /// Returns where the first rising load reaches its target, as a multiple of the way from `from` to `to`.
+    fn reach(&self, from: usize, to: usize) -> Option<f64> {
+        let loads = self.candidates[from].loads.iter().zip(&self.candidates[to].loads);
+        let rising = loads.filter(|(near, far)| far > near && far.is_finite());
+        rising.map(|(near, far)| (TARGET_LOAD - near) / (far - near)).min_by(f64::total_cmp)
+    }
+
+    /// Estimates the score at a multiple of the way from `from` to `to`. The harmonic mean is exact if messages are
+    /// proportional to 1 / timeout, and optimistic if the metric is linear.
+    fn score_at(&self, from: usize, to: usize, fraction: f64) -> f64 {
+        ((1.0 - fraction) / self.score(from) + fraction / self.score(to)).max(0.0).recip()
+    }
+
+    /// Estimates how far `axis` can move from the candidate `from`, which is expected to meet the limits, towards
+    /// its neighbour `to`, which is not. Returns the estimated score and the configuration there.
     fn boundary(&self, axis: usize, from: usize, to: usize) -> Option<(f64, Configuration)> {
-        /// The ratio of metric to limit to aim for. It is just below 1, so that most attempts pass.
-        const TARGET: f64 = 0.99;
-        /// A candidate whose ratio of metric to limit is below this value is far from the limits. A steep
-        /// rise from there to `to` may be a sudden jump, which linear interpolation would not locate.
-        const FAR: f64 = 0.9;
+        /// A rise from a load below this may be a sudden jump, which interpolation would approach very slowly.
+        const FAR: f64 = 0.8;
         if !self.is_safe(from) || self.is_safe(to) || self.gap(axis, from, to).abs() < MIN_GAIN {
             return None;
         }
-        let (near, far) = (self.bound(from), self.bound(to).max(2.0 - TARGET));
-        let least = if near < FAR { 0.3 } else { 0.0 };
-        let fraction = ((TARGET - near) / (far - near)).clamp(least, 0.85);
-        // Interpolate the score with the harmonic mean. This is exact if the number of messages is
-        // proportional to 1 / timeout, and optimistic if the metric is linear.
-        let score = 1.0 / ((1.0 - fraction) / self.score(from) + fraction / self.score(to));
+        let least = if self.load(from) < FAR { 0.3 } else { 0.0 };
+        let fraction = self.reach(from, to).unwrap_or(0.5).clamp(least, 0.95);
         let point =
             self.space.towards(axis, &self.candidates[from].point, &self.candidates[to].point, fraction)?;
-        Some((score, point))
+        Some((self.score_at(from, to, fraction), point))
+    }
+
+    /// Follows `line` beyond its longest batch timeout if that is fast enough, and below its shortest if that is not.
+    fn extrapolations(&self, axis: usize, line: &[usize]) -> Vec<(f64, Configuration)> {
+        /// Two timeouts give a slope only if they are this far apart, relative to the larger one.
+        const MIN_BASE: f64 = 0.3;
+        let Some(longest_ms) = self.limits.timeout_bound_ms().filter(|_| self.space.is_open) else {
+            return Vec::new();
+        };
+        let (first, last) = (line[0], line[line.len() - 1]);
+        let beyond = |low: usize, high: usize| {
+            let (from, to) = (self.value(axis, low), self.value(axis, high));
+            let ms = from + self.reach(low, high)? * (to - from);
+            let ms = round_timeout(ms.max(from / MAX_REACH).min(to * MAX_REACH).min(longest_ms as f64), 0.0)
+                .max(1.0);
+            let mut point = self.candidates[low].point.clone();
+            point[axis] = Value::Duration(Duration::from_millis(ms as u64)).into();
+            let is_beyond = high == last && ms > to || low == first && ms < from;
+            is_beyond.then(|| (self.score_at(low, high, (ms - from) / (to - from)), point))
+        };
+        let below = line
+            .iter()
+            .find(|&&high| self.gap(axis, first, high) >= MIN_BASE)
+            .and_then(|&high| beyond(first, high));
+        let above = line
+            .iter()
+            .rfind(|&&low| self.gap(axis, low, last) >= MIN_BASE)
+            .and_then(|&low| beyond(low, last));
+        below.into_iter().chain(above).collect()
     }
 
     /// If `incumbent` scores better than both of its neighbours in `line`, returns the configurations halfway
@@ -211,7 +215,7 @@ impl Race {
             .into_iter()
             .filter(|&(a, b)| self.gap(axis, a, b) > MIN_GAP);
         wide.filter_map(|(a, b)| {
-            self.space.between(axis, &self.candidates[a].point, &self.candidates[b].point)
+            self.space.towards(axis, &self.candidates[a].point, &self.candidates[b].point, 0.5)
         })
         .collect()
     }

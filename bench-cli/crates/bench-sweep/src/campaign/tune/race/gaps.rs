@@ -1,7 +1,7 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
 use super::{MIN_DIFFERENCE, Race};
-use crate::analysis::Metric;
+use crate::analysis::MetricDef;
 use crate::campaign::tune::space::Configuration;
 
 /// The maximum number of gaps to bisect in one round.
@@ -45,9 +45,13 @@ impl Race {
         MIN_DIFFERENCE.max(Z_95 * error)
     }
 
+    pub(super) fn value(&self, axis: usize, index: usize) -> f64 {
+        self.candidates[index].point[axis].value.size().unwrap_or_default()
+    }
+
     /// Returns the distance between two candidates along `axis`, as a fraction of the larger value.
     pub(super) fn gap(&self, axis: usize, low: usize, high: usize) -> f64 {
-        let value = |index: usize| self.candidates[index].point[axis].value.size().unwrap_or_default();
+        let value = |index: usize| self.value(axis, index);
         (value(high) - value(low)) / value(low).abs().max(value(high).abs())
     }
 
@@ -64,7 +68,7 @@ impl Race {
                 None => lines.push(vec![index]),
             }
         }
-        let value = |index: &usize| self.candidates[*index].point[axis].value.size().unwrap_or_default();
+        let value = |index: &usize| self.value(axis, *index);
         lines.iter_mut().for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
         lines
     }
@@ -99,17 +103,21 @@ impl Race {
     /// Returns how close a candidate is to meeting the limits, as the largest ratio of a metric's mean to
     /// that metric's limit. Returns infinity if a metric is missing.
     fn excess(&self, index: usize) -> f64 {
-        let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
-        let ratio = |(metric, limit): (Metric, f64)| {
-            assessed.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
+        let runs = self.evidence(index);
+        let ratio = |(metric, limit): (&MetricDef, f64)| {
+            let sum: Option<f64> = runs.iter().map(|run| metric.of(run)).sum();
+            sum.filter(|_| !runs.is_empty()).map_or(f64::INFINITY, |sum| sum / runs.len() as f64 / limit)
         };
-        self.limits.bounds().into_iter().map(ratio).fold(self.bytes_load(index), f64::max)
+        self.limits.goal().bounds.into_iter().map(ratio).fold(0.0, f64::max)
     }
 
     pub(super) fn new_points(&self, points: Vec<Configuration>) -> Vec<Configuration> {
         let mut new: Vec<Configuration> = Vec::new();
         for point in points {
-            if !new.contains(&point) && self.candidates.iter().all(|one| one.point != point) {
+            if self.space.contains(&point)
+                && !new.contains(&point)
+                && self.candidates.iter().all(|one| one.point != point)
+            {
                 new.push(point);
             }
         }

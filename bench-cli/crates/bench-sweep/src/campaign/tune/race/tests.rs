@@ -14,7 +14,7 @@ use crate::spec::SweepSpec;
 fn race(limits: Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
     let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
     let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
-    let mut race = Race::new(Space::new(&sweep), limits, Metric::MsgsPerOp, Cost::Milliseconds);
+    let mut race = Race::new(Space::new(&sweep, &[]), limits, Metric::MsgsPerOp, Cost::Milliseconds);
     let mut next = Next::Try(race.space.coarse(100));
     loop {
         let wanted: Vec<(usize, u32)> = match next {

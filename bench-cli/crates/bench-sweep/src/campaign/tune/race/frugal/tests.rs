@@ -6,9 +6,9 @@ use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 
 use super::*;
-use crate::analysis::advice::Verdict;
-use crate::analysis::{Advice, Series};
+use crate::analysis::Metric;
 use crate::campaign::tune::race::Cost;
+use crate::campaign::tune::race::headroom::ROOM_FOR_MAELSTROM;
 use crate::campaign::tune::space::Space;
 use crate::examples::example;
 use crate::record::RunRecord;
@@ -48,27 +48,52 @@ fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
 
 /// Searches and checks as `tune` does. Returns the confirmed timeout, the number of runs, and the race.
 fn tune(model: Model, noise: f64, seed: u64) -> (Option<f64>, usize, Race) {
-    let timeouts = [25, 50, 100, 200, 400, 800, 1600, 1937].map(Duration::from_millis);
+    let race = race(&[25, 50, 100, 200, 400, 800, 1600, 1937], None, seed);
+    let first = Next::Try(race.space.coarse(100));
+    search(race, first, &|run| measure(run, model, noise))
+}
+
+fn race(timeouts: &[u64], own: Option<u64>, seed: u64) -> Race {
+    let timeouts: Vec<Duration> = timeouts.iter().copied().chain(own).map(Duration::from_millis).collect();
     let sweep =
         SweepSpec { seed, ..SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &timeouts) };
-    let mut race = Race::new(Space::new(&sweep), LIMITS, Metric::MsgsPerOp, Cost::Seconds);
-    let mut next = Next::Try(race.space.coarse(100));
+    let own = own.map(|ms| ("batch_timeout".to_owned(), Value::Duration(Duration::from_millis(ms))));
+    Race::new(Space::new(&sweep, own.as_slice()), LIMITS, Metric::MsgsPerOp, Cost::Seconds)
+}
+
+/// Measures the default grid, and follows its line as `sweep` does. Counts only the further runs.
+fn follow(own: u64, seed: u64, measure: &dyn Fn(RunSpec) -> RunRecord) -> (Option<f64>, usize) {
+    const GRID: [u64; 6] = [50, 100, 150, 300, 500, 800];
+    let mut race = race(&GRID, Some(own), seed);
+    let points =
+        GRID.into_iter().chain([own]).map(|ms| vec![Value::Duration(Duration::from_millis(ms)).into()]);
+    let grid: Vec<_> = race.enter(points.collect()).unwrap().into_iter().map(|index| (index, 3)).collect();
+    (race.follows_grid, race.space.is_open, race.reused) = (true, true, 3 * grid.len());
+    let (timeout, runs, _) = search(race, Next::Repeat(grid), measure);
+    (timeout, runs)
+}
+
+fn search(
+    mut race: Race,
+    mut next: Next,
+    measure: &dyn Fn(RunSpec) -> RunRecord,
+) -> (Option<f64>, usize, Race) {
     loop {
         let wanted = match next {
-            Next::Try(points) => race.enter(points).unwrap().into_iter().map(|index| (index, 1)).collect(),
+            Next::Try(points) => {
+                race.enter(points).unwrap().into_iter().map(|index| (index, race.first_runs())).collect()
+            }
             Next::Repeat(wanted) => wanted,
             Next::Settled => {
-                let runs = race.records().count() + race.checked;
+                let runs = race.records().count() - race.reused + race.checked;
                 let Some(leader) = race.leader() else { return (None, runs, race) };
                 let point = &race.candidates[leader].point;
-                let fresh =
-                    (100..).take(CHECK_RUNS).map(|repetition| race.space.run(point, repetition).unwrap());
-                let fresh: Vec<RunRecord> = fresh.map(|run| measure(run, model, noise)).collect();
-                let x = fresh[0].batch_timeout_ms().unwrap() as f64;
-                let all: Vec<RunRecord> = race.records().cloned().chain(fresh).collect();
-                let assessed = Advice::on(&Series::group(&all), LIMITS).assessed;
-                if assessed.iter().any(|one| one.x == x && one.verdict == Verdict::Pass) {
-                    return (Some(x), runs + CHECK_RUNS, race);
+                let fresh: Vec<_> = (100..)
+                    .take(CHECK_RUNS)
+                    .map(|repetition| measure(race.space.run(point, repetition).unwrap()))
+                    .collect();
+                if race.take_fresh(leader, &fresh) {
+                    return (Some(race.value(0, leader)), runs + CHECK_RUNS, race);
                 }
                 race.checked += CHECK_RUNS;
                 race.refute(leader, 0.0);
@@ -77,13 +102,76 @@ fn tune(model: Model, noise: f64, seed: u64) -> (Option<f64>, usize, Race) {
         };
         for (index, most) in wanted {
             let point = &race.candidates[index].point;
-            let runs =
-                (race.runs(index) + 1..=most).map(|repetition| race.space.run(point, repetition).unwrap());
-            let records: Vec<RunRecord> = runs.map(|run| measure(run, model, noise)).collect();
+            let records: Vec<_> = (race.runs(index) + 1..=most)
+                .map(|repetition| measure(race.space.run(point, repetition).unwrap()))
+                .collect();
             race.take(records);
         }
         next = race.next(usize::MAX);
     }
+}
+
+/// Measures [`go_node`], except that `percent` of the runs are a third faster.
+fn in_groups(run: RunSpec, noise: f64, percent: u64) -> RunRecord {
+    let is_fast = normal(run.seed.unwrap() + 7).to_bits() % 101 < percent;
+    measure(run, if is_fast { |ms| (go_node(ms).0, go_node(ms).1 * 0.68) } else { go_node }, noise)
+}
+
+/// Asserts how often the answer passes fresh runs, and what it costs beside the longest timeout at which 95 % pass.
+fn assert_answers_pass(seeds: u64) {
+    const FRESH: u32 = 20;
+    for (noise, fast) in [(0.005, 0), (0.025, 0), (0.05, 0), (0.01, 30), (0.01, 60)] {
+        let best = go_node((1000.0 / (1.0 + 1.645 * noise) + 15.0) / 1.457).0;
+        let (mut passed, mut runs, mut regret) = (0, Vec::new(), Vec::new());
+        for seed in 0..seeds {
+            let (timeout, further) = follow(120, 1000 * seed, &|run| in_groups(run, noise, fast));
+            let space = race(&[timeout.unwrap() as u64], None, 1000 * seed + 1).space;
+            let fresh = (1..=FRESH)
+                .map(|repetition| in_groups(space.run(&Vec::new(), repetition).unwrap(), noise, fast));
+            passed += fresh.filter(|run| LIMITS.are_met_by(run)).count();
+            runs.push(further as f64);
+            regret.push((go_node(timeout.unwrap()).0 / best - 1.0) * 100.0);
+        }
+        let (rate, runs, regret) =
+            (passed as f64 / f64::from(FRESH) / seeds as f64, spread(runs), spread(regret));
+        println!(
+            "noise {noise}, {fast} % fast: {:.1} % pass, further runs {runs:?}, regret {regret:.1?} %",
+            100.0 * rate
+        );
+        assert!(rate >= 0.95 && runs[1] < 15.0 && regret[2] < 15.0);
+    }
+}
+
+#[test]
+fn recommended_values_pass() {
+    assert_answers_pass(8);
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_recommended_values_pass() {
+    assert_answers_pass(300);
+}
+
+#[test]
+fn the_line_is_followed_beyond_both_ends_of_the_grid_and_into_a_narrow_window() {
+    let cases: [(Model, _); 3] = [
+        (|ms| (go_node(ms).0, 100.0 + 0.5 * ms), 1500.0..=1700.0),
+        (|ms| (go_node(ms).0 / 2.0, 800.0 + 5.0 * ms), 20.0..=30.0),
+        (|ms| (7000.0 / ms, 2.2 * ms), 380.0..=430.0),
+    ];
+    for (model, expected) in cases {
+        let (timeout, runs) = follow(120, 1, &|run| measure(run, model, 0.01));
+        assert!(expected.contains(&timeout.unwrap()) && runs < 15, "{timeout:?} {runs}");
+    }
+}
+
+#[test]
+fn the_value_of_the_source_yields_only_to_a_better_one_or_if_it_fails() {
+    let answer = |own, model: Model| follow(own, 1, &|run| measure(run, model, 0.003)).0.unwrap();
+    assert_eq!(answer(683, go_node), 683.0);
+    assert_eq!(answer(120, |ms| (5.0, ms)), 120.0);
+    assert!((600.0..680.0).contains(&answer(720, go_node)));
 }
 
 /// Returns the minimum, median, 90th percentile and maximum.
@@ -92,10 +180,10 @@ fn spread(mut values: Vec<f64>) -> [f64; 4] {
     [0, 50, 90, 100].map(|percent| values[(values.len() - 1) * percent / 100])
 }
 
-/// Regret is measured against the longest timeout at which 95 % of all runs meet the limits.
+/// Regret is measured against the longest timeout at which 95 % of all runs meet the limits, with room for Maelstrom.
 fn assert_few_runs_and_little_regret(seeds: u64) {
     for (noise, max_median_regret) in [(0.005, 5.0), (0.025, 8.0), (0.05, 14.0)] {
-        let best = go_node((1000.0 / (1.0 + 1.645 * noise) + 15.0) / 1.457).0;
+        let best = go_node((1000.0 / (1.0 + ROOM_FOR_MAELSTROM.max(1.645 * noise)) + 15.0) / 1.457).0;
         let outcome = |seed| {
             let (timeout, runs, _) = tune(go_node, noise, 1000 * seed);
             (runs as f64, (go_node(timeout.unwrap()).0 / best - 1.0) * 100.0)

@@ -1,0 +1,65 @@
+//! `answer/answer.toml`: what the rows of a sweep do not say about its answer.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use serde::{Deserialize, Serialize};
+
+use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
+use crate::spec::Limits;
+
+pub(super) const FOLDER: &str = "answer";
+const FILE: &str = "answer/answer.toml";
+
+/// Paths are relative to the sweep's folder.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Manifest {
+    /// The folder in which the patches apply, if there are any.
+    pub source: Option<PathBuf>,
+    /// The values of the varied constants in the source.
+    pub own: BTreeMap<String, String>,
+    /// The limits of `tune`, if it has made the folder.
+    pub tuned: Option<Limits>,
+    pub confirmed: Vec<Confirmed>,
+}
+
+/// A configuration that fresh runs have confirmed.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Confirmed {
+    /// The folder of those runs.
+    pub check: PathBuf,
+    /// The flags that tell this search of `tune` from others in the folder.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub scenario: String,
+    pub limits: Limits,
+}
+
+impl Manifest {
+    pub fn read(sweep: &Path) -> anyhow::Result<Option<Manifest>> {
+        if sweep.join(FILE).exists() { read_toml(&sweep.join(FILE)) } else { Ok(None) }
+    }
+
+    pub fn write(&self, sweep: &Path) -> anyhow::Result<()> {
+        let (folder, file) = (sweep.join(FOLDER), sweep.join(FILE));
+        ensure!(
+            file.exists() || files_in(&folder).is_empty(),
+            "{} is in the way, and no sweep wrote it; move it",
+            folder.display()
+        );
+        fs::create_dir_all(&folder)
+            .with_context(|| format!("cannot make the folder {}", folder.display()))?;
+        replace_file(&file, &toml::to_string(self)?)
+    }
+}
+
+/// Removes the answer of a sweep whose runs are replaced.
+pub(crate) fn remove(sweep: &Path) -> anyhow::Result<()> {
+    let folder = sweep.join(FOLDER);
+    if sweep.join(FILE).exists() {
+        fs::remove_dir_all(&folder).with_context(|| format!("cannot remove {}", folder.display()))?;
+    }
+    Ok(())
+}

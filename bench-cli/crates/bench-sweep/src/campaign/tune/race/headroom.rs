@@ -1,0 +1,78 @@
+//! How close each candidate is to the limits, where runs are too costly for a verdict on each.
+
+use bench_test::options::engine::EngineKind;
+
+use super::{Cost, Race};
+use crate::stats::ceiling::SlowGroup;
+
+/// The room to leave for Maelstrom, under which the user will try the answer. Its medians are mostly within 3 % of
+/// ours, and were 7 % higher at worst.
+pub(super) const ROOM_FOR_MAELSTROM: f64 = 0.05;
+
+/// A slow group at one batch timeout is expected at others within this factor too.
+const MAX_GROUP_REACH: f64 = 2.0;
+
+impl Race {
+    /// Recomputes the loads of all candidates, since each new run changes the pooled noise.
+    pub(super) fn update_loads(&mut self) {
+        if self.cost == Cost::Milliseconds {
+            return;
+        }
+        let room = if self.space.engine() == EngineKind::Maelstrom { 0.0 } else { ROOM_FOR_MAELSTROM };
+        self.candidates.iter_mut().for_each(|one| one.loads.clear());
+        for (metric, limit) in self.limits.goal().bounds {
+            let group = |index| {
+                SlowGroup::new(self.evidence(index).iter().filter_map(|run| metric.of(run)).collect())
+            };
+            let groups: Vec<Option<SlowGroup>> = (0..self.candidates.len()).map(group).collect();
+            let ceiling = |own: &SlowGroup| own.ceiling(groups.iter().flatten(), room);
+            let mut ceilings: Vec<f64> =
+                groups.iter().map(|own| own.as_ref().map_or(f64::INFINITY, ceiling)).collect();
+            if metric.is_latency() {
+                self.allow_for_unseen_groups(&groups, &mut ceilings);
+            }
+            self.candidates
+                .iter_mut()
+                .zip(ceilings)
+                .for_each(|(one, ceiling)| one.loads.push(ceiling / limit));
+        }
+    }
+
+    /// Raises the ceiling of a candidate whose few runs may all have been fast, to that of a neighbour with both
+    /// groups. Latency falls at most in proportion to the batch timeout.
+    fn allow_for_unseen_groups(&self, groups: &[Option<SlowGroup>], ceilings: &mut [f64]) {
+        let Some(axis) = self.space.timeout_axis() else { return };
+        for line in self.lines(axis) {
+            let (both, single): (Vec<usize>, Vec<usize>) =
+                line.iter().partition(|&&index| groups[index].as_ref().is_some_and(|group| group.has_faster));
+            for (&own, &other) in single.iter().flat_map(|own| both.iter().map(move |other| (own, other))) {
+                let ratio = self.value(axis, own) / self.value(axis, other);
+                if (MAX_GROUP_REACH.recip()..=MAX_GROUP_REACH).contains(&ratio) {
+                    ceilings[own] = ceilings[own].max(ceilings[other] * ratio.min(1.0));
+                }
+            }
+        }
+    }
+
+    /// Returns a candidate's highest load. Below 1, it is expected to meet the limits.
+    pub(super) fn load(&self, index: usize) -> f64 {
+        self.candidates[index].loads.iter().copied().fold(0.0, f64::max)
+    }
+
+    pub(super) fn is_own(&self, index: usize) -> bool {
+        self.evidence(index).first().is_some_and(|record| self.space.is_own(&record.run))
+    }
+
+    /// Returns whether a candidate is expected to meet the limits. The values of the node's source need no headroom:
+    /// they yield only to better ones, or if a run misses.
+    pub(in crate::campaign::tune) fn is_safe(&self, index: usize) -> bool {
+        let is_open = self.cost == Cost::Seconds && !self.is_out(index) && !self.evidence(index).is_empty();
+        is_open && (self.load(index) < 1.0 || self.is_own(index))
+    }
+
+    /// Returns the candidate with the most headroom among those that have never missed a limit.
+    pub(super) fn safest(&self) -> Option<usize> {
+        let open = self.ranked(|index| !self.is_out(index) && !self.evidence(index).is_empty());
+        open.into_iter().min_by(|&a, &b| self.load(a).total_cmp(&self.load(b)))
+    }
+}

@@ -1,0 +1,77 @@
+//! Estimates how high a metric gets, from a few runs that may fall into groups.
+//!
+//! If the timers of a tree line up, a run is a third faster. Such a run would inflate a standard deviation, although
+//! it is no sign of slow ones. So only the slowest group of runs sets the level and the noise.
+
+use super::groups::{Group, Groups};
+
+/// The smallest relative gap between two groups of runs.
+const MIN_GAP: f64 = 0.08;
+
+/// The relative standard deviation to assume until repetitions have measured it. It counts as one of them.
+const PRIOR_NOISE: f64 = 0.02;
+
+/// The number of standard deviations between the level and the ceiling.
+const DEVIATIONS: f64 = 3.2;
+
+/// Configurations whose levels differ by up to this factor are taken to have the same noise.
+const MAX_POOLED_RATIO: f64 = 2.0;
+
+/// The slowest group among the runs of one configuration.
+#[derive(Clone, Debug)]
+pub(crate) struct SlowGroup {
+    /// Descending.
+    group: Group,
+    /// Whether faster runs were left out.
+    pub has_faster: bool,
+}
+
+impl SlowGroup {
+    /// Cuts `values` at the first gap that is twice as wide as the range above it. Returns `None` if there are none.
+    pub fn new(mut values: Vec<f64>) -> Option<SlowGroup> {
+        values.sort_by(|a, b| b.total_cmp(a));
+        let highest = *values.first()?;
+        let cut = values
+            .windows(2)
+            .position(|pair| pair[0] - pair[1] > (MIN_GAP * highest).max(2.0 * (highest - pair[0])));
+        values.truncate(cut.map_or(values.len(), |index| index + 1));
+        Some(SlowGroup { group: Group { x: 0.0, ys: values }, has_faster: cut.is_some() })
+    }
+
+    pub fn level(&self) -> f64 {
+        self.group.mean()
+    }
+
+    /// Returns the value that a further run should stay below. The noise is pooled over the similar ones of `all`,
+    /// which includes this group. `bias` is a relative error that is independent of the noise.
+    pub fn ceiling<'a>(&self, all: impl Iterator<Item = &'a SlowGroup>, bias: f64) -> f64 {
+        let level = self.level();
+        let similar = all
+            .filter(|other| (level / MAX_POOLED_RATIO..=level * MAX_POOLED_RATIO).contains(&other.level()));
+        let points = similar
+            .zip(0..)
+            .flat_map(|(other, index)| other.group.ys.iter().map(move |y| (f64::from(index), *y)));
+        let groups = Groups::of(&points.collect::<Vec<_>>());
+        let (weight, measured) =
+            (groups.degrees_of_freedom() as f64, groups.relative_noise().unwrap_or_default());
+        let noise = ((PRIOR_NOISE.powi(2) + weight * measured.powi(2)) / (1.0 + weight)).sqrt();
+        (level * (1.0 + (DEVIATIONS * noise).hypot(bias))).max(self.group.ys[0] * (1.0 + bias / 2.0))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ceiling(values: &[f64]) -> f64 {
+        let group = SlowGroup::new(values.to_vec()).unwrap();
+        group.ceiling([&group].into_iter(), 0.0)
+    }
+
+    #[test]
+    fn a_fast_run_does_not_raise_the_ceiling_but_a_slow_one_does() {
+        assert_eq!(ceiling(&[652.0, 954.0, 947.0]), ceiling(&[954.0, 947.0]));
+        assert!(ceiling(&[652.0, 954.0, 660.0]) > 1000.0);
+        assert!(ceiling(&[850.0, 900.0, 950.0]) > 1000.0);
+    }
+}

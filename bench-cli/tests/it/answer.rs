@@ -1,0 +1,109 @@
+//! The last lines of `sweep --source`: a measured value, its evidence and its patch.
+#![cfg(simulated)]
+
+use std::fs;
+use std::process::Stdio;
+use std::time::Duration;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixture_node, kill, records};
+use crate::source::says;
+
+const NODE: &str = "--source . --vary flushEvery --engine simulated --seed 1 --rate 50 --time-limit 4 --recovery 4 --out out";
+
+/// Copies `flood.go`, with one replacement.
+fn flood(old: &str, new: &str) -> Place {
+    let place = Place::new();
+    let code = fs::read_to_string(fixture_node("source/flood.go")).unwrap();
+    fs::write(place.path("main.go"), code.replace(old, new)).unwrap();
+    place
+}
+
+fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repeats() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = flood("", "");
+    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2");
+    let mut command = place.bench(&sweep.split(' ').collect::<Vec<_>>());
+    let mut first = command
+        .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    while !place.path("out/answer/search").exists() && first.try_wait().unwrap().is_none() {
+        std::thread::sleep(Duration::from_millis(2));
+    }
+    kill("INT", &first.id().to_string());
+    let first = first.wait_with_output().unwrap();
+    assert_eq!(first.status.code(), Some(130), "{}", crate::common::stderr(&first));
+    let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
+    let grid = [read("sweep.csv"), read("fits.csv")];
+
+    let said = unwrapped(&says(&place, &sweep, 0, "\n    git apply out/best.patch\n"));
+    let answer = &said[said.find(": use ").expect(&said)..said.find(" git apply").unwrap()];
+    assert!(answer.ends_with("at your 120 ms. It passed 4 fresh runs, and one with partitions."), "{said}");
+    let ms: u64 = answer.split(' ').nth(2).unwrap().parse().unwrap();
+    assert!((1200..2000).contains(&ms) && ms.is_multiple_of(50), "{said}");
+    assert!(read("best.patch").contains(&format!("+const flushEvery = {ms} * time")));
+    assert_eq!([read("sweep.csv"), read("fits.csv")], grid);
+    assert!(read("summary.md").contains(answer) && read("report.html").contains("git apply out/best.patch"));
+
+    let searched = records(&place.path("out/answer/search"));
+    for command in [&sweep, "plot out -o fit.svg", "confirm out --runs 2"] {
+        assert!(unwrapped(&says(&place, command, 0, "best.patch")).contains(answer), "{command}");
+    }
+    assert_eq!(records(&place.path("out/answer/search")), searched);
+    assert!(fs::read_to_string(place.path("fit.svg")).unwrap().contains("run after the grid"));
+
+    says(
+        &place,
+        "plot out --max-latency 750ms -o fit.svg",
+        0,
+        "git apply out/answer/patches/batch_timeout-500ms.patch",
+    );
+    says(&place, "plot out --max-latency 750ms", 0, "git apply out/best.patch");
+    assert!(read("best.patch").contains("+const flushEvery = 500 * time"));
+}
+
+#[test]
+fn no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = flood("resends = true", "resends = false");
+    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 50");
+    let said = says(&place, &sweep, 0, "with partitions it loses values");
+    assert!(
+        unwrapped(&said).contains("keep your 120 ms") && !place.path("out/best.patch").exists(),
+        "{said}"
+    );
+    let flags = said.lines().find_map(|line| line.split_once("bench-cli test ")).unwrap().1;
+    says(&place, &format!("test {flags}"), 1, "Lost value");
+}
+
+#[test]
+fn too_many_hops_lead_to_another_topology_that_passes() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = flood("resends = true", "resends = false");
+    let sweep =
+        format!("sweep {NODE} --node-count 7 --topology line --batch-timeout 120 --max-latency 400ms");
+    let said = says(&place, &sweep, 0, "no timeout can pass");
+    assert!(
+        said.contains("missed: max") && unwrapped(&said).contains("for 6 hops. It needs fewer hops"),
+        "{said}"
+    );
+    let flags = said.lines().find_map(|line| line.split_once("bench-cli sweep ")).unwrap().1;
+    says(&place, &format!("sweep {flags}"), 0, "passes with the fewest messages");
+    // The slowest route has 600 ms on the network, but reads see less.
+    let said = says(&place, "plot out --max-latency 595ms -o fit.svg", 0, "no measured configuration passes");
+    assert!(unwrapped(&said).contains("less waiting, or fewer hops"), "{said}");
+}
