@@ -67,6 +67,10 @@ PACKAGES ?=
 image: ## Build the container image localhost/bench-cli (needs Docker or Podman)
 	$(CONTAINER_ENGINE) build -t localhost/bench-cli --build-arg 'PACKAGES=$(PACKAGES)' -f bench-cli/dist/Containerfile .
 
+.PHONY: image-dev
+image-dev: ## Build the image localhost/bench-cli-dev, which also has Go and Rust, for --source
+	$(CONTAINER_ENGINE) build -t localhost/bench-cli-dev --target dev -f bench-cli/dist/Containerfile .
+
 .PHONY: check-aarch64
 check-aarch64: ## Type-check simtime for aarch64 (needs that target's standard library)
 	$(CARGO) check --locked -p simtime --all-targets --target aarch64-unknown-linux-gnu

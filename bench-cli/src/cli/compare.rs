@@ -164,6 +164,13 @@ pub(super) fn report(
             errln!("note: {} and {label} measured the same build of the node", labels[0]);
         }
     }
+    for later in &gated[1..] {
+        gated[0]
+            .rewritten_in(later)
+            .into_iter()
+            .chain(gated[0].other_date_in(later))
+            .for_each(|note| errln!("note: {note}"));
+    }
     Warning::mixed_engines(all.records()).iter().for_each(|warning| errln!("warning: {warning}"));
     let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();
     let others = groups.split_off(1);

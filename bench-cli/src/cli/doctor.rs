@@ -30,7 +30,7 @@ use super::flags::runs::{OutputDirArgs, RunArgs};
 /// Check that this machine and your node are ready for a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
-  bench-cli doctor
+  bench-cli doctor --source .
   bench-cli doctor --bin ./my-node --jobs 2
   bench-cli doctor --bin ./my-counter --challenge 4
   bench-cli doctor --bin ./my-node --node-args '--wait {batch_timeout_ms}'
@@ -80,12 +80,13 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
     let mut description = args.description.merged(&args.settings, &args.limits, &args.build)?;
-    let kept = args.description.open_node(&mut description, is_quiet)?;
+    let kept = args.description.open_node(&mut description, &args.build, false, args.runs.mode(false))?;
     let Description { file, build, .. } = description;
     let engine = flags.clock.engine().unwrap_or(file.engine);
     let has_workload = file.parameters.contains_key("workload");
     let out = if args.place.given() { args.place.directory("sweep")? } else { "results".into() };
-    BuildArgs { command: build.command.filter(|_| build.source.is_none()) }.run(is_quiet)?;
+    BuildArgs { command: build.command.filter(|_| build.source.is_none()) }
+        .run(is_quiet && args.build.command.is_some())?;
     let spec = resolved(&file, engine)?;
     let run = spec.first_run()?;
     let workload = has_workload.then_some(run.settings.workload);
@@ -103,8 +104,8 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     for finding in findings.iter().filter(|finding| !is_quiet || finding.severity != Severity::Fine) {
         outln!("{finding}");
     }
-    if let Node::Program(bin) = &spec.first_run()?.node {
-        container::advice(bin).iter().for_each(|advice| out!("\n{advice}\n"));
+    if let RunSpec { node: Node::Program(bin), env, .. } = &spec.first_run()? {
+        container::advice(bin, env).iter().for_each(|advice| out!("\n{advice}\n"));
     }
     let faults = findings.iter().filter(|finding| finding.is_fault()).count();
     if faults > 0 {

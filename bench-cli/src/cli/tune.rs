@@ -68,9 +68,10 @@ use super::usage::one_of;
 #[command(mut_arg("repetitions", |arg| arg.help(repetitions_help()).hide_short_help(true)))]
 #[command(mut_arg("seed", |arg| arg.help(description::SEED_HELP)))]
 #[command(after_help = "Examples:
-  bench-cli tune --limit 3d
+  bench-cli tune --source . --challenge 3e
   bench-cli tune --bin ./gossip --param fanout=1..=5 --node-args '{fanout}'")]
 #[command(after_long_help = "Examples:
+  bench-cli tune --source . --challenge 3e
   bench-cli tune
   bench-cli tune --limit 3d --strategy tree,hub --topology grid,line,tree4
   bench-cli tune --max-msgs-per-op 2 --max-latency 500ms --minimize max
@@ -285,7 +286,7 @@ impl TuneArgs {
             &self.limits,
             &self.build,
             resumed,
-            self.runs.verbosity.quiet,
+            self.runs.mode(self.dry_run),
         )?;
         let file = &mut description.file;
         let limits: Limits = match file.limits.as_slice() {
@@ -309,8 +310,8 @@ impl TuneArgs {
         }
         add_default_search_space(file, &limits);
         let mut sweep = self.description.complete(&description, usage::random_seed())?;
-        description::build(&rebuild, self.dry_run, self.runs.verbosity.quiet)?;
-        self.description.engine.probe_node(&mut sweep, &node, engine_reason)?;
+        description::build(&rebuild, self.dry_run, false)?;
+        self.description.engine.probe_node(&mut sweep, &node, engine_reason, self.dry_run)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new("--runs 1 is not enough for a check; give at least 2"));
         }

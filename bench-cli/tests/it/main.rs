@@ -34,6 +34,7 @@ mod simulate;
 mod soak;
 #[cfg(simulated)]
 mod source;
+mod source_rule;
 mod statistical;
 mod sweep;
 mod test;

@@ -166,3 +166,82 @@ fn cargo_and_a_build_command_work_on_copies() {
     }
     assert!(["Cargo.lock", "target", "mine"].iter().all(|name| !place.path(name).exists()));
 }
+
+#[test]
+fn a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the_sweep() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = python_node();
+    let sweep = |out: &str| {
+        format!(
+            "sweep --source . --vary WINDOW {SMALL} --runs 3 --batch-timeout 400 --max-latency 1s --out {out}"
+        )
+    };
+    fs::write(place.path("config.json"), "1").unwrap();
+    for (out, seconds) in [("base", 0.3), ("slower", 1.5), ("faster", 0.15)] {
+        fs::write(
+            place.path("tuning.py"),
+            format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\nFILE = 'config.json'\n"),
+        )
+        .unwrap();
+        says(&place, &sweep(out), 0, "the source as it is written");
+    }
+    says(
+        &place,
+        "compare base slower --fail-on-regression",
+        3,
+        "from batch timeout 300ms to batch timeout 1500ms",
+    );
+    says(&place, "compare base faster --fail-on-regression", 0, "passed");
+    fs::remove_dir_all(place.path("slower/answer")).unwrap();
+    says(&place, "compare base slower --fail-on-regression", 4, "slower has not measured its own value");
+
+    fs::write(place.path("notes.json"), "2").unwrap();
+    says(&place, &sweep("faster"), 0, "done already");
+    fs::write(place.path("config.json"), "2").unwrap();
+    says(&place, &sweep("faster"), 1, "has changed since its first run (config.json)");
+    assert_eq!(fs::read_to_string(place.path("base/.gitignore")).unwrap(), "/runs/\n");
+}
+
+#[test]
+fn only_a_variable_that_has_an_effect_replaces_the_constant() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = python_node();
+    for (window, is_varied) in
+        [("0.2\n'not BATCH_TIMEOUT_MS'", true), ("int(os.environ['BATCH_TIMEOUT_MS']) / 1000", false)]
+    {
+        fs::write(place.path("tuning.py"), format!("import os\nRESEND_AFTER = 2.0\nWINDOW = {window}\n"))
+            .unwrap();
+        let said =
+            says(&place, &format!("sweep --source . {SMALL} --batch-timeout 200 --runs 1"), 0, "report");
+        assert_eq!(said.contains("batch timeout: tuning.py:3"), is_varied, "{said}");
+    }
+}
+
+#[test]
+fn a_crash_names_the_users_files_and_a_dry_run_executes_nothing() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = python_node();
+    let ran = place.path("ran");
+    fs::write(
+        place.path("tuning.py"),
+        format!("RESEND_AFTER = 2.0\nWINDOW = 0.2\nopen({ran:?}, 'w')\nraise KeyError\n"),
+    )
+    .unwrap();
+    for command in ["sweep", "tune", "sweep --build 'exit 1' --bin node"] {
+        says(&place, &format!("{command} --source . {SMALL} --dry-run"), 0, "nothing was done");
+    }
+    assert!(!ran.exists());
+    let said = says(&place, &format!("sweep --source . {SMALL}"), 1, "failed as it is written");
+    assert!(
+        fs::exists(said.split_whitespace().last().unwrap()).unwrap() && !said.contains(".tree"),
+        "{said}"
+    );
+    let said = says(&place, &format!("sweep --source . --vary WINDOW {SMALL}"), 1, "KeyError");
+    assert!(!said.contains(".tree"), "{said}");
+}

@@ -180,7 +180,7 @@ impl LastLines {
         };
         let gap = (is_in_trace || lost > report.len()).then_some("  …");
         let lines = report.iter().map(String::as_str).chain(gap).chain(self.lines.iter().map(String::as_str));
-        lines.collect::<Vec<_>>().join("\n")
+        crate::source::cache::with_own_paths(&lines.collect::<Vec<_>>().join("\n"))
     }
 }
 

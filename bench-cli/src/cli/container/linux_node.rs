@@ -5,10 +5,7 @@ use std::path::{Path, PathBuf};
 
 use bench_test::options::shell;
 use bench_test::program::executable;
-
-use super::cargo::CargoBuild;
-use super::go::GoBuild;
-use super::relative;
+use bench_test::source::linux::{Needs, Rebuild, relative};
 
 /// The interpreters in the image, all in `/usr/bin`. Keep this in step with `dist/Containerfile`.
 const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];
@@ -18,34 +15,49 @@ const BUNDLED: [&str; 2] = ["bench-cli", "glomers-node"];
 /// A node's program as the container runs it.
 #[derive(Debug, PartialEq)]
 pub(super) struct LinuxNode {
-    /// The value of `--bin`.
-    pub bin: PathBuf,
-    /// The folder that the container must see, unless the program is part of the image.
-    pub folder: Option<PathBuf>,
+    /// The value of `--bin`, unless the node comes from `--source`.
+    pub bin: Option<PathBuf>,
+    pub needs: Needs,
     pub build: Build,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Build {
     None,
-    Go(GoBuild),
-    /// `cargo build` in a container, since the host has no linker for Linux.
-    Cargo {
-        root: PathBuf,
-        arguments: String,
-    },
+    Again(Rebuild),
     /// A step for which no command is known, in the imperative.
     ByHand(String),
 }
 
 impl LinuxNode {
+    pub(super) fn from_source(needs: Needs) -> LinuxNode {
+        let lacking = needs.program.as_deref().filter(|name| interpreter(name).is_none());
+        LinuxNode {
+            bin: None,
+            build: lacking.map_or(Build::None, |name| Build::ByHand(add_to_image(name))),
+            needs,
+        }
+    }
+
+    pub(super) fn from_bin(
+        bin: PathBuf,
+        folders: impl IntoIterator<Item = PathBuf>,
+        build: Build,
+    ) -> LinuxNode {
+        LinuxNode {
+            bin: Some(bin),
+            needs: Needs { folders: folders.into_iter().collect(), ..Needs::default() },
+            build,
+        }
+    }
+
     /// Inspects the program `bin`. Paths in the result are valid in the folder `here`.
     pub(super) fn new(bin: &Path, here: &Path) -> LinuxNode {
         let name = bin.file_name().unwrap_or_default().to_string_lossy();
         let path = here.join(bin);
         let path = path.canonicalize().unwrap_or(path);
         let content = fs::read(&path).unwrap_or_default();
-        let in_image = |bin: String| LinuxNode { bin: bin.into(), folder: None, build: Build::None };
+        let in_image = |bin: String| LinuxNode::from_bin(bin.into(), [], Build::None);
         if BUNDLED.contains(&&*name) {
             return in_image(format!("/usr/local/bin/{name}"));
         }
@@ -53,27 +65,25 @@ impl LinuxNode {
         let is_installed =
             !path.starts_with(here) && bin.parent().is_some_and(|folder| folder.ends_with("bin"));
         let rebuilt = here.join(format!("{name}-linux"));
-        let go_build = GoBuild::new(&content, &path, &rebuilt, here);
-        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && go_build.is_none()) {
+        let rebuild = Rebuild::new(&content, &path, &rebuilt, here);
+        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && rebuild.is_none()) {
             return in_image(format!("/usr/bin/{interpreter}"));
         }
         if executable::platform(&content).is_none() {
             let (bin, folder) = (relative(&path, here), path.parent().map(Path::to_owned));
-            return LinuxNode {
-                build: script_step(&bin, &content).map_or(Build::None, Build::ByHand),
-                bin,
-                folder,
-            };
+            let build = script_step(&bin, &content).map_or(Build::None, Build::ByHand);
+            return LinuxNode::from_bin(bin, folder, build);
+        }
+        if let Some(rebuild) = rebuild {
+            return LinuxNode::from_bin(
+                rebuild.bin.clone(),
+                rebuild.needs.folders.clone(),
+                Build::Again(rebuild),
+            );
         }
         let bin = relative(&rebuilt, here);
-        if let Some(build) = go_build {
-            return LinuxNode { bin, folder: None, build: Build::Go(build) };
-        }
-        if let Some(CargoBuild { root, arguments, bin }) = CargoBuild::new(&path, here) {
-            return LinuxNode { bin, folder: Some(root.clone()), build: Build::Cargo { root, arguments } };
-        }
         let step = format!("build the node for Linux, as {}", shell::path(&bin));
-        LinuxNode { bin, folder: None, build: Build::ByHand(step) }
+        LinuxNode::from_bin(bin, [], Build::ByHand(step))
     }
 }
 
@@ -81,6 +91,10 @@ impl LinuxNode {
 fn interpreter(name: &str) -> Option<&'static str> {
     let is_version = |rest: &str| rest.chars().all(|next| next.is_ascii_digit() || next == '.');
     INTERPRETERS.into_iter().find(|own| name.strip_prefix(own).is_some_and(is_version))
+}
+
+fn add_to_image(needed: &str) -> String {
+    format!("add {needed} to the image: export PACKAGES='NAMES OF DEBIAN PACKAGES'")
 }
 
 /// Says what to do if the image may lack what the script `bin` runs.
@@ -97,7 +111,7 @@ fn script_step(bin: &Path, content: &[u8]) -> Option<String> {
         None => {
             let needed =
                 if ["sh", "bash"].contains(&name) { "the programs that the script starts" } else { name };
-            Some(format!("add {needed} to the image: export PACKAGES='NAMES OF DEBIAN PACKAGES'"))
+            Some(add_to_image(needed))
         }
     }
 }
@@ -116,15 +130,21 @@ mod tests {
         fs::write(here.join("Cargo.toml"), "").unwrap();
         fs::write(here.join(bin), content).unwrap();
         let node = LinuxNode::new(Path::new(bin), &here);
-        (node.bin.display().to_string(), node.build)
+        (node.bin.unwrap().display().to_string(), node.build)
     }
 
     #[test]
     fn an_executable_is_built_again_or_found_in_the_image() {
         let go = [MACH_O, b"\xff Go buildinf:path\tm\n"].concat();
         let command = "GOOS=linux go build -o ./node-linux m";
-        let go_build =
-            || Build::Go(GoBuild { command: command.to_owned(), cgo_root: None, checks: Vec::new() });
+        let go_build = || {
+            Build::Again(Rebuild {
+                command: command.to_owned(),
+                bin: "./node-linux".into(),
+                needs: Needs::default(),
+                checks: Vec::new(),
+            })
+        };
         let by_hand = Build::ByHand("build the node for Linux, as ./node-linux".to_owned());
         for (bin, content, expected, build) in [
             ("node", &go[..], "./node-linux", go_build()),
@@ -143,9 +163,12 @@ mod tests {
             let (bin, build) = inspect(&format!("target/{built}"), MACH_O);
             assert_eq!(bin, format!("./target/linux/{built}"));
             let expected = format!(
-                "--manifest-path ./Cargo.toml --target-dir ./target/linux --workspace --profile {flags}"
+                "cargo build --manifest-path ./Cargo.toml --target-dir ./target/linux --workspace --profile {flags}"
             );
-            assert!(matches!(&build, Build::Cargo { arguments, .. } if *arguments == expected), "{build:?}");
+            assert!(
+                matches!(&build, Build::Again(Rebuild { command, needs, .. }) if *command == expected && needs.compiler.is_some()),
+                "{build:?}"
+            );
         }
     }
 

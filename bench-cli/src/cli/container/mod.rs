@@ -1,53 +1,53 @@
 //! The command that repeats this invocation in a Linux container, for systems without simulated time.
 
-mod cargo;
-mod go;
 mod linux_node;
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use bench_test::options::shell;
+use bench_test::options::usage::node_flags;
 use bench_test::process::orphans;
 use bench_test::program::{is_executable, on_path};
+use bench_test::source::Recipe;
+use bench_test::source::linux::{Needs, Rebuild};
 use bench_test::system::IS_LINUX;
 
-use self::go::GoBuild;
 use self::linux_node::{Build, LinuxNode};
 use super::output::invocation;
 
 /// The tag that `make image` gives to the image.
 const IMAGE: &str = "localhost/bench-cli";
-/// Has the same C library as [`IMAGE`].
-const RUST_IMAGE: &str = "docker.io/library/rust:1-bookworm";
-/// Has the same C library as [`IMAGE`], and a C compiler.
-const GO_IMAGE: &str = "docker.io/library/golang:1-bookworm";
-
 /// Returns a sentence and, on a second line, the command. Returns `None` on Linux, where a container would
 /// not help, in the run of a sweep, and if `bin` is no program.
 ///
 /// Print it with `out!`, since `outln!` would wrap the command.
-pub(super) fn advice(bin: &Path) -> Option<String> {
-    if IS_LINUX || orphans::is_marked() || !is_executable(bin) {
+pub(super) fn advice(bin: &Path, env: &[(String, String)]) -> Option<String> {
+    if IS_LINUX || orphans::is_marked() {
         return None;
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).parent();
-    let cargo_home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
     let host = Host {
-        cargo_home: cargo_home.or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
         engine: if on_path("docker").is_none() && on_path("podman").is_some() { "podman" } else { "docker" },
         repository: repository.filter(|root| root.join("bench-cli/dist/Containerfile").exists()),
         here: std::env::current_dir().ok()?,
         is_terminal: std::io::stdout().is_terminal(),
     };
-    host.advice(&invocation::command_line(), &LinuxNode::new(bin, &host.here))
+    let flags = node_flags(bin, &mut env.to_vec());
+    let flag = |name: &str| flags.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1].as_str());
+    let node = match flag("--source").map(Path::new) {
+        Some(path) => LinuxNode::from_source(
+            Needs::of(Recipe { path, command: flag("--build"), bin: flag("--bin").map(Path::new) }).ok()?,
+        ),
+        None => is_executable(bin).then(|| LinuxNode::new(bin, &host.here))?,
+    };
+    host.advice(&invocation::command_line(), &node)
 }
 
 struct Host<'a> {
     engine: &'a str,
     /// The clone that this program was built from, if it is on this machine.
     repository: Option<&'a Path>,
-    cargo_home: Option<PathBuf>,
     here: PathBuf,
     is_terminal: bool,
 }
@@ -56,29 +56,39 @@ impl Host<'_> {
     /// Returns the advice for the command line `words`, or `None` if that has no `--bin`.
     fn advice(&self, words: &[String], node: &LinuxNode) -> Option<String> {
         let (mut by_hand, mut commands) = (Vec::new(), Vec::new());
+        // The larger image has the compilers for `--source`.
+        let (target, image) = if node.needs.compiler.is_some() {
+            ("image-dev", format!("{IMAGE}-dev"))
+        } else {
+            ("image", IMAGE.to_owned())
+        };
         match self.repository {
             // Even a build with nothing to do may ask the registry for the base images, and so fails offline.
             Some(root) => commands.push(format!(
-                "(make -sC {} image || {} image inspect -f 'Using the image of {{{{.Created}}}}' {IMAGE})",
+                "(make -sC {} {target} || {} image inspect -f 'Using the image of {{{{.Created}}}}' {image})",
                 shell::path(root),
                 self.engine
             )),
-            None => by_hand.push("run `make image` in a clone of bench-cli".to_owned()),
+            None => by_hand.push(format!("run `make {target}` in a clone of bench-cli")),
         }
         match &node.build {
             Build::None => {}
-            Build::Go(build) => {
-                by_hand.extend(build.checks.iter().cloned());
-                commands.push(self.go_build(build));
+            Build::Again(Rebuild { command, checks, needs, .. }) => {
+                by_hand.extend(checks.iter().cloned());
+                commands.push(match needs.compiler {
+                    Some(compiler) => {
+                        format!("{} {compiler} sh -c {}", self.run(needs), shell::quote(command))
+                    }
+                    None => command.clone(),
+                });
             }
-            Build::Cargo { root, arguments } => commands.push(self.cargo_build(root, arguments)),
             Build::ByHand(step) => by_hand.push(step.clone()),
         }
         commands.push(format!(
-            "{}{} --security-opt seccomp=unconfined {IMAGE} {}",
-            self.run(node.folder.as_deref()),
+            "{}{} --security-opt seccomp=unconfined {image} {}",
+            self.run(&node.needs),
             if self.is_terminal { " -it" } else { "" },
-            shell::join(&with_bin(words, &node.bin)?)
+            shell::join(&node.bin.as_ref().map_or(Some(words.to_vec()), |bin| with_bin(words, bin))?)
         ));
         let first = if by_hand.is_empty() {
             String::new()
@@ -89,43 +99,15 @@ impl Host<'_> {
         Some(format!("A Linux container has simulated time{end}{first}:\n  {}", commands.join(" && ")))
     }
 
-    /// Returns a command for the host, or for a container if the build needs a C compiler for Linux.
-    fn go_build(&self, build: &GoBuild) -> String {
-        let Some(root) = &build.cgo_root else { return build.command.clone() };
-        // With the host's modules, the build needs no network. The volume keeps the compiled standard library.
-        format!(
-            "{} -v \"$(go env GOMODCACHE):/go/pkg/mod\" -v bench-cli-go:/root/.cache {GO_IMAGE} sh -c {}",
-            self.run(Some(root)),
-            shell::quote(&build.command)
-        )
-    }
-
-    /// Returns a command whose downloads outlive its container, so that it works offline the next time.
-    fn cargo_build(&self, root: &Path, arguments: &str) -> String {
-        let mut command = self.run(Some(root));
-        for name in ["registry", "git"] {
-            let cache = self.cargo_home.as_ref().map(|home| home.join(name));
-            if let Some(cache) = cache.filter(|cache| cache.is_dir()) {
-                command += &mount(&cache, &Path::new("/usr/local/cargo").join(name));
-            }
-        }
-        if ["rust-toolchain", "rust-toolchain.toml"].iter().any(|name| root.join(name).exists()) {
-            command += " -v bench-cli-rustup:/usr/local/rustup";
-        }
-        format!("{command} {RUST_IMAGE} cargo build {arguments}")
-    }
-
-    /// Returns the start of a `run` command. It mounts the current folder and `folder` at their own paths, so
+    /// Returns the start of a `run` command. It mounts the current folder and the node's at their own paths, so
     /// that paths in flags and in the output are valid on both sides.
-    fn run(&self, folder: Option<&Path>) -> String {
-        let other = folder.filter(|folder| !folder.starts_with(&self.here));
-        let other = other.map(|folder| mount(folder, folder)).unwrap_or_default();
+    fn run(&self, needs: &Needs) -> String {
+        let folders = needs.folders.iter().filter(|folder| !folder.starts_with(&self.here));
+        let folders = folders.map(|folder| shell::quote(&format!("{0}:{0}", folder.display())).into_owned());
+        let other: String =
+            folders.chain(needs.volumes.clone()).map(|volume| format!(" -v {volume}")).collect();
         format!("{} run --rm -v \"$PWD:$PWD\" -w \"$PWD\"{other}", self.engine)
     }
-}
-
-fn mount(host: &Path, container: &Path) -> String {
-    format!(" -v {}", shell::quote(&format!("{}:{}", host.display(), container.display())))
 }
 
 /// Replaces the value of `--bin` in a command line. Returns `None` if there is no such flag.
@@ -144,12 +126,6 @@ fn with_bin(words: &[String], bin: &Path) -> Option<Vec<String>> {
     Some(words)
 }
 
-/// Returns `path` as the user would type it in the folder `here`.
-fn relative(path: &Path, here: &Path) -> PathBuf {
-    path.strip_prefix(here)
-        .map_or_else(|_| path.to_owned(), |rest| Path::new(".").join(rest).components().collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -158,7 +134,6 @@ mod tests {
         Host {
             engine: "docker",
             repository: Some(Path::new("/src")),
-            cargo_home: None,
             here: "/me/app".into(),
             is_terminal: true,
         }
@@ -166,13 +141,18 @@ mod tests {
 
     fn advice(host: &Host<'_>, bin: &str, folder: &str, build: Build) -> String {
         let words = shlex::split("bench-cli test --challenge 3b --bin node -- --bin 'a b'").unwrap();
-        host.advice(&words, &LinuxNode { bin: bin.into(), folder: Some(folder.into()), build }).unwrap()
+        host.advice(&words, &LinuxNode::from_bin(bin.into(), [folder.into()], build)).unwrap()
     }
 
     #[test]
     fn one_command_builds_the_image_and_the_node_and_runs_the_same_test() {
         let command = "GOOS=linux go build -o ./node-linux .".to_owned();
-        let build = Build::Go(GoBuild { command, cgo_root: None, checks: Vec::new() });
+        let build = Build::Again(Rebuild {
+            command,
+            bin: PathBuf::new(),
+            checks: Vec::new(),
+            needs: Needs::default(),
+        });
         assert_eq!(
             advice(&mac(), "./node-linux", "/me/app", build),
             "A Linux container has simulated time:\n  \
@@ -196,33 +176,28 @@ mod tests {
     }
 
     #[test]
-    fn cargo_builds_in_a_container() {
-        let build = Build::Cargo { root: "/me".into(), arguments: "--bin a".to_owned() };
-        let text = advice(&mac(), "/me/target/linux/debug/a", "/me", build);
-        assert!(
-            text.contains(&format!(" -v /me:/me {RUST_IMAGE} cargo build --bin a && docker run ")),
-            "{text}"
-        );
+    fn a_source_is_built_in_the_image_that_has_compilers() {
+        let needs = Needs {
+            compiler: Some("rust"),
+            folders: ["/me".into()].into(),
+            volumes: vec!["a:/b".to_owned()],
+            program: None,
+        };
+        let text = mac()
+            .advice(&shlex::split("bench-cli test --source .").unwrap(), &LinuxNode::from_source(needs))
+            .unwrap();
+        assert!(text.contains("/src image-dev ||") && text.contains(" -v /me:/me -v a:/b "), "{text}");
+        assert!(text.ends_with(" localhost/bench-cli-dev bench-cli test --source ."), "{text}");
     }
 
     #[test]
-    fn cargo_needs_no_download_twice() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::create_dir(folder.path().join("registry")).unwrap();
-        std::fs::write(folder.path().join("rust-toolchain.toml"), "").unwrap();
-        let host = Host { cargo_home: Some(folder.path().to_owned()), ..mac() };
-        let command = host.cargo_build(folder.path(), "--bin a");
-        let mounts = "/registry:/usr/local/cargo/registry -v bench-cli-rustup:/usr/local/rustup ";
-        assert!(command.contains(mounts), "{command}");
-    }
-
-    #[test]
-    fn go_builds_in_a_container_if_it_needs_cgo() {
+    fn a_build_that_needs_a_compiler_for_linux_runs_in_a_container() {
         let (command, checks) = ("go build -race .".to_owned(), vec!["check it".to_owned()]);
-        let build = Build::Go(GoBuild { command, cgo_root: Some("/me".into()), checks });
+        let needs = Needs { compiler: Some("golang"), folders: ["/me".into()].into(), ..Needs::default() };
+        let build = Build::Again(Rebuild { command, bin: PathBuf::new(), checks, needs });
         let text = advice(&mac(), "./node-linux", "/me/app", build);
         assert!(text.contains("First check it. Then:") && text.contains(" -v /me:/me "), "{text}");
-        assert!(text.contains(&format!("{GO_IMAGE} sh -c 'go build -race .' && docker run ")), "{text}");
+        assert!(text.contains("golang sh -c 'go build -race .' && docker run "), "{text}");
     }
 
     #[test]

@@ -23,6 +23,7 @@ use node::StrategyKind;
 use super::display::AxisArgs;
 use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
+use super::source::Mode;
 use super::{challenges, no_effect, source};
 use bench_test::source::Source;
 
@@ -38,8 +39,8 @@ pub struct DescriptionArgs {
     ///
     /// Settings are its nodes, workload and faults. They override --spec, and other flags override
     /// them.
-    #[arg(long, alias = "preset", value_name = "NAME", value_parser = challenges::description)]
-    challenge: Option<SpecFile>,
+    #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (name.to_lowercase(), file)))]
+    challenge: Option<(String, SpecFile)>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s
     #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "LIST", value_parser = timeouts)]
     #[arg(long_help = timeouts_help(DEFAULT_BATCH_TIMEOUTS))]
@@ -207,16 +208,17 @@ impl DescriptionArgs {
         limits: &LimitArgs,
         build: &BuildArgs,
         resumed: Resumed,
-        is_quiet: bool,
+        mode: Mode,
     ) -> anyhow::Result<Request> {
         let mut description = self.merged(settings, limits, build)?;
         let is_rebuilt =
             build.command.is_none() && resumed.description.is_none() && description.build.source.is_none();
         let command = description.build.command().filter(|_| is_rebuilt).map(str::to_owned);
+        let is_resumed = resumed.description.is_some();
         if let Some(stored) = resumed.description {
             description = description.resuming(stored);
         }
-        let node = self.open_node(&mut description, is_quiet)?;
+        let node = self.open_node(&mut description, build, is_resumed, mode)?;
         let file = &description.file;
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, engine_reason) =
@@ -232,9 +234,17 @@ impl DescriptionArgs {
     pub(crate) fn open_node(
         &self,
         description: &mut Description,
-        is_quiet: bool,
+        build: &BuildArgs,
+        is_resumed: bool,
+        mode: Mode,
     ) -> anyhow::Result<KeptNode> {
-        source::open(description, &self.node.program.source.vary, is_quiet)
+        let (vary, challenge) =
+            (&self.node.program.source.vary, self.challenge.as_ref().map(|(name, _)| name.as_str()));
+        source::open(
+            description,
+            &source::Given { vary, challenge, has_command: build.command.is_some(), is_resumed },
+            mode,
+        )
     }
 
     /// Returns `build`, unless it belongs to a source, which is built in copies of the user's folder.
@@ -261,11 +271,11 @@ impl DescriptionArgs {
         build: &BuildArgs,
     ) -> anyhow::Result<Description> {
         let described = self.described()?;
-        let challenge = self.challenge.clone().unwrap_or_default().into();
+        let challenge = self.challenge.clone().unwrap_or_default().1.into();
         let flags = self.flags(settings, limits, build)?;
         let merged = described.clone().overlaid(challenge).overlaid(flags.clone());
         no_effect::of_respellings(&merged.file);
-        for named in self.challenge.iter().flat_map(|challenge| &challenge.limits) {
+        for named in self.challenge.iter().flat_map(|(_, challenge)| &challenge.limits) {
             if merged.file.limits.iter().all(|limits| limits.challenge().is_empty()) {
                 errln!("note: your limits replace those of {}", named.challenge());
             }

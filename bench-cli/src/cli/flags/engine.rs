@@ -108,17 +108,21 @@ impl EngineArgs {
         spec: &mut SweepSpec,
         node: &KeptNode,
         chosen: EngineReason,
+        is_dry_run: bool,
     ) -> anyhow::Result<String> {
         if spec.backend() != Backend::Runner(ClockKind::Simulated) {
             return Ok(chosen.text);
         }
         let run = spec.first_run()?;
-        node.build(std::slice::from_ref(&run))?;
+        if !is_dry_run {
+            node.build(std::slice::from_ref(&run))?;
+        }
         let node = node.command(&self.programs()?, &run)?;
         let probed = match chosen.source {
             // Skip the probe, because a resumed sweep cannot switch engines. If the node cannot be simulated,
             // each run falls back to real time on its own.
             EngineSource::EarlierRuns => Ok(()),
+            _ if is_dry_run => probe::can_simulate(),
             EngineSource::Flag | EngineSource::Description => probe::simulates(&node),
             EngineSource::Auto => probe::simulates_workload(&node, &run.settings),
         };

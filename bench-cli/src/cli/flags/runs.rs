@@ -19,6 +19,7 @@ use super::display::{Detail, Extent};
 use super::engine::EngineArgs;
 use super::new_folder::NewFolder;
 use super::no_effect;
+use super::source::Mode;
 use crate::cli::signals;
 use crate::cli::usage::one_of;
 
@@ -144,6 +145,10 @@ impl RunArgs {
                 "on simulated runs of the bundled node, which have no process and no files",
             );
         }
+    }
+
+    pub(crate) fn mode(&self, is_dry_run: bool) -> Mode {
+        Mode { is_quiet: self.verbosity.quiet, is_dry_run }
     }
 
     pub(crate) fn extent(&self) -> Extent {

@@ -1,56 +1,100 @@
 //! `--source` in the commands that describe a sweep.
 
 use anyhow::{bail, ensure};
-use bench_harness::settings::NodeCommand;
+use bench_harness::settings::{NodeCommand, WorkloadKind};
 use bench_sweep::campaign::sweep::KeptNode;
+use bench_sweep::spec::Parameter;
 use bench_sweep::spec::description::Description;
+use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
+use bench_test::errln;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::{SOURCE_VARIABLE, UsageError};
-use bench_test::source::{Conditions, Profile, Source, Vary};
+use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
+
+/// How a command prepares its node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Mode {
+    pub is_quiet: bool,
+    /// Nothing of the user's is executed.
+    pub is_dry_run: bool,
+}
+
+/// What the command line says about the source, beyond the description.
+pub(super) struct Given<'a> {
+    pub vary: &'a [Vary],
+    pub challenge: Option<&'a str>,
+    pub has_command: bool,
+    pub is_resumed: bool,
+}
 
 /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
-pub(super) fn open(
-    description: &mut Description,
-    typed: &[Vary],
-    is_quiet: bool,
-) -> anyhow::Result<KeptNode> {
+pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode) -> anyhow::Result<KeptNode> {
     let Description { file, build, .. } = description;
     file.node.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
     let path = file.node.bin.clone().unwrap_or_default();
     let (Some(recipe), Some(table)) = (build.recipe(&path), &build.source) else {
         ensure!(
-            typed.is_empty(),
+            given.vary.is_empty(),
             UsageError::new("--vary names a constant in the node's source; add --source FOLDER")
         );
         return Ok(KeptNode::new(build.clone(), None));
     };
-    let mut source = Source::open(recipe, Profile::Release)?;
-    source.select(typed, &table.vary)?;
-    let mut provisional = file.clone();
-    provisional.node.env.push(recipe.variable(&source.varied()));
-    let lacks_values =
-        |vary: &&Vary| vary.parameter != BATCH_TIMEOUT && !file.parameters.contains_key(&vary.parameter);
-    if let Some(vary) = source.varied().iter().find(lacks_values) {
-        bail!(UsageError::new(vary.without_values()));
+    // The first build shows it otherwise. A stored command may be someone else's, so --quiet does not hide it.
+    if let Some(command) = recipe.command.filter(|_| mode.is_dry_run || mode.is_quiet && !given.has_command) {
+        errln!("build command: {command}");
     }
+    let purpose = Purpose {
+        challenge: given.challenge.or_else(|| file.limits.last()?.goal().challenge),
+        workload: file
+            .parameters
+            .get("workload")
+            .map_or(Some(WorkloadKind::default()), |list| list.0.parse().ok()),
+    };
+    let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
+    let path = source.chosen().unwrap_or(&path).to_owned();
+    let recipe = Recipe { path: &path, ..recipe };
+    file.node.bin = Some(path.clone());
+    source.select(given.vary, &table.vary)?;
+    match_parameters(&mut source, file)?;
+
     // Simulated time has every setting.
-    provisional.engine = Some(EngineKind::Simulated);
+    let mut provisional = SpecFile { engine: Some(EngineKind::Simulated), ..file.clone() };
+    provisional.node.env.push(recipe.variable(&source.varied()));
     let spec =
         provisional.resolve(EngineKind::Simulated, 0).map_err(|error| UsageError::caused_by(&error))?;
     let (run, mut notes) = (spec.first_run()?, Vec::new());
-    if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) && source.lacks_timeout() {
+    if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) {
         let node = NodeCommand { bin: path.clone(), args: run.args.clone(), env: run.env.clone() };
+        let is_decided = given.is_resumed && source.mentions_variable();
+        let effort = if mode.is_dry_run || is_decided { Effort::ReadOnly } else { Effort::Experiment };
         notes = source.find_timeout(
             &Conditions { settings: &run.settings, node: &node, values: &run.values() },
-            is_quiet,
+            effort,
         )?;
     }
-    if !is_quiet {
-        source.announce(&notes);
-    }
+    source.announce(&notes);
     file.node.env.push(recipe.variable(&source.varied()));
     file.node.label.get_or_insert_with(|| source.name().to_owned());
-    build.source.iter_mut().for_each(|table| table.vary = source.anchors());
+    build.source.iter_mut().for_each(|table| table.vary = source.anchors(&run.values()));
     Ok(KeptNode::new(build.clone(), Some(source)))
+}
+
+/// Checks that each varied constant has values, and finds a constant for each `--param` that nothing else uses.
+fn match_parameters(source: &mut Source, SpecFile { parameters, node, .. }: &SpecFile) -> anyhow::Result<()> {
+    if let Some(vary) = source
+        .varied()
+        .iter()
+        .find(|vary| vary.parameter != BATCH_TIMEOUT && !parameters.contains_key(&vary.parameter))
+    {
+        bail!(UsageError::new(vary.without_values()));
+    }
+    for name in parameters.keys().filter(|name| matches!(Parameter::named(name), Ok(Parameter::User(_)))) {
+        let is_passed = node.args.iter().any(|args| args.uses(name))
+            || node.env.iter().any(|variable| variable.uses(name));
+        if !is_passed && !source.varies(name) {
+            source.vary_namesake(name)?;
+        }
+    }
+    Ok(())
 }

@@ -7,7 +7,6 @@ use bench_sweep::campaign::sweep::{End, Ended, Options, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
 use bench_test::errln;
-use bench_test::flags::shared::BuildArgs;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
 
@@ -43,12 +42,15 @@ impl LocalSweep {
         let whole = args.directory()?;
         let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
         let existing = args.existing();
-        let build = |build: &BuildArgs| description::build(build, args.dry_run, args.runs.verbosity.quiet);
-        build(&args.description.build_in_place(&args.build))?;
+        description::build(
+            &args.description.build_in_place(&args.build),
+            args.dry_run,
+            args.runs.verbosity.quiet,
+        )?;
         let resumed = Resumed::read(&[&directory, &whole], existing)?;
         let Request { description, node, engine_reason, rebuild } = args
             .description
-            .request(&args.settings, &args.limits, &args.build, resumed, args.runs.verbosity.quiet)?
+            .request(&args.settings, &args.limits, &args.build, resumed, args.runs.mode(args.dry_run))?
             .with_own_timeout();
         let default_seed = if shard.is_some() { SHARD_SEED } else { random_seed() };
         let mut spec = args.description.complete(&description, default_seed)?;
@@ -56,10 +58,10 @@ impl LocalSweep {
             Some(command) if shard.is_some() => {
                 no_effect::of_build(command, "shards may share their program")
             }
-            _ => build(&rebuild)?,
+            _ => description::build(&rebuild, args.dry_run, false)?,
         }
         let engine = &args.description.engine;
-        let engine_reason = engine.probe_node(&mut spec, &node, engine_reason)?;
+        let engine_reason = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
         let options = args.runs.options(&directory, existing, engine, node, signals::STOPPING)?;
         args.runs.warn_if_in_process(&spec);
         if shard.is_some() && args.formats.given() {

@@ -45,9 +45,10 @@ use super::signals::INTERRUPTED;
 #[command(
     mut_args(settings_args::with_lists),
     after_help = "Examples:
-  bench-cli sweep --bin ./my-node --batch-timeout 100,200,400
+  bench-cli sweep --source . --challenge 3e
   bench-cli sweep --bin ./gossip --param fanout=1..=5 --node-args '{fanout}'",
     after_long_help = "Examples:
+  bench-cli sweep --source . --challenge 3e
   bench-cli sweep
   bench-cli sweep --strategy tree,hub --batch-timeout 50,100..=400:100
   bench-cli sweep --bin ./my-node --node-args '--wait {batch_timeout_ms}'
@@ -63,7 +64,8 @@ use super::signals::INTERRUPTED;
   bench-cli sweep --strategy tree,hub --name mine --shard 3/16
   bench-cli sweep --name mine --on slurm --shards 16 --sbatch '--time=2:00:00'
 
-Every node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
+With --source, the sweep varies a constant in your code, and ends with the best value as a patch. \
+Any other node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
 a directory for the node's log. If all configurations fail alike, or runs show that the node ignores a parameter, the sweep stops and \
 recommends nothing; --skip-preflight measures anyway.
 

@@ -58,14 +58,14 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     let resumed = Resumed::read(&[&directory], existing)?;
     let Request { description, node, engine_reason, rebuild } = args
         .description
-        .request(&args.settings, &args.limits, &args.build, resumed, args.runs.verbosity.quiet)?
+        .request(&args.settings, &args.limits, &args.build, resumed, args.runs.mode(args.dry_run))?
         .with_own_timeout();
     let engine = &args.description.engine;
     let mut spec = args.description.complete(&description, random_seed())?;
     if !args.dry_run {
-        rebuild.run(args.runs.verbosity.quiet)?;
+        rebuild.run(false)?;
     }
-    let why = engine.probe_node(&mut spec, &node, engine_reason)?;
+    let why = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
     let options = args.runs.options(&directory, existing, engine, node, DETACHING)?;
     sweep::validate(&spec, &options)?;
     artifacts::ensure_no_foreign_files(&directory)?;

@@ -172,7 +172,7 @@ impl Printer {
 
     fn container_advice(&self, report: &RunReport) -> Option<String> {
         let is_useful = report.fallback.is_some() && !self.is_quiet && report.verdict != Verdict::NotStarted;
-        is_useful.then(|| container_advice(&report.case.config.node.bin))?
+        is_useful.then(|| container_advice(&report.case.config.node))?
     }
 }
 

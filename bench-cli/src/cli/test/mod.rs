@@ -13,6 +13,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
 
+use bench_harness::settings::NodeCommand;
 use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
 use bench_test::process::orphans;
 use bench_test::runner::probe;
@@ -59,9 +60,9 @@ fn with_address_notice(show: impl FnOnce(&str)) {
 }
 
 /// Returns the command that runs this test in a container, if that would help and it has not been shown yet.
-fn container_advice(bin: &Path) -> Option<String> {
+fn container_advice(node: &NodeCommand) -> Option<String> {
     static SHOWN: Once = Once::new();
     let mut advice = None;
-    SHOWN.call_once(|| advice = container::advice(bin));
+    SHOWN.call_once(|| advice = container::advice(&node.bin, &node.env));
     advice
 }

@@ -82,7 +82,7 @@ impl Observer for Printer {
         self.spinner.finish_and_clear();
         if let Some(reason) = fallback {
             outln!("Nodes run in real time, since {reason}");
-            return container_advice(&config.node.bin).iter().for_each(|advice| out!("{advice}\n"));
+            return container_advice(&config.node).iter().for_each(|advice| out!("{advice}\n"));
         }
         outln!("Nodes run in simulated time, seed {}. With --real-time, they run in real time.", config.seed);
         with_address_notice(|notice| outln!("WARN {notice}"));

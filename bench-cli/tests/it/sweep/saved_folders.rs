@@ -373,3 +373,29 @@ fn force_removes_only_what_a_sweep_wrote() {
     done(&sweep());
     assert!(!place.path("out/runs").exists() && place.path("out/notes.txt").exists());
 }
+
+#[test]
+#[cfg(simulated)]
+fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed() {
+    use crate::common::tool::{Tool, has};
+    use crate::source::says;
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = Place::new();
+    copied(&fixtures().join("sweeps/source"), &place.path("out"));
+    let code = fs::read_to_string(fixtures().join("nodes/source/flood.go")).unwrap();
+    let resume = "sweep --spec out --out out --runs 3";
+    fs::write(place.path("main.go"), code.replace("resends = true", "resends = false")).unwrap();
+    says(&place, resume, 1, "the node's source has changed");
+    fs::write(place.path("main.go"), code).unwrap();
+    says(
+        &place,
+        "plot out --max-latency 300ms -o fit.svg",
+        0,
+        "best.patch is still that of the sweep's own limits",
+    );
+    says(&place, resume, 0, "4 of 6 runs are done already");
+    says(&place, resume, 0, "all 6 runs are done already");
+    assert!(place.records().iter().all(|record| record.bytes_per_op().is_some()));
+}

@@ -9,6 +9,7 @@ use bench_test::options::usage::UsageError;
 
 use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
+use super::sweep::{KeptNode, folder};
 use crate::analysis::Series;
 use crate::analysis::advice::AIMS;
 use crate::analysis::advice::BestConfiguration;
@@ -98,7 +99,16 @@ pub fn sweep_over(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<Swee
 /// If an `origin.toml` cannot be read.
 pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<bool> {
     let origins = Origin::read(&sweep.csv.with_file_name(""))?.zip(Origin::read(directory)?);
-    Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(false)))
+    // Releases differ in their digests of one source.
+    let is_same_source = |before: &Origin| {
+        let node = sweep
+            .spec
+            .as_ref()
+            .and_then(|spec| KeptNode::from_stored(folder::build_in(directory), &spec.node).ok());
+        node.is_some_and(|node| node.source().is_some_and(|source| before.is_of(source)))
+    };
+    Ok(origins
+        .is_some_and(|(before, now)| before.has_same_node(&now) == Some(false) && !is_same_source(&before)))
 }
 
 /// Fails if any run in `confirming` is older than the newest run of `sweep`. Such a run is left over from

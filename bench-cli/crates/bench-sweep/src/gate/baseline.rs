@@ -53,6 +53,12 @@ impl<'a> Sweeps<'a> {
             .partition(|configuration| configuration.runs[1].is_empty());
         if required == Required::All {
             absent.retain(|configuration| configuration.counts()[0].ok > 0);
+            if self.before.rewritten_in(self.after).is_some() {
+                // A default grid has the source's own value, which is compared with the other's own.
+                absent.retain(|configuration| {
+                    !configuration.runs[0][0].run.has_values(&self.before.build.own_values())
+                });
+            }
             self.doubt_absent(&absent, checks);
         }
         shared.iter().for_each(|configuration| self.check_failures(configuration, checks));

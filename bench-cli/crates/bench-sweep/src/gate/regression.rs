@@ -13,6 +13,7 @@ use crate::analysis::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
 };
 use crate::analysis::{Metric, Series};
+use crate::record::RunRecord;
 use crate::spec::Limits;
 
 /// A change of up to this many rounding steps is no doubling, however small the baseline is.
@@ -34,6 +35,7 @@ pub fn regression(
         sweeps.doubt_fewer_runs(&shared, &mut checks);
         sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
         check_limits(sweeps, limits, &mut checks);
+        check_as_written(sweeps, (options, limits), &mut checks);
         if limits.iter().any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some()) {
             check_bytes(sweeps, options.threshold, &mut checks);
         }
@@ -47,6 +49,41 @@ pub fn regression(
         checks.close(vec![covered + &ungated(&tests, options)])
     };
     sweeps.iter().zip(tests(options, &first.series[0], &later)).map(gate).collect()
+}
+
+/// If the varied constants themselves have changed, gates each source at its own values. Both grids overwrite those.
+fn check_as_written(
+    Sweeps { before, after, .. }: &Sweeps<'_>,
+    question: (&CompareOptions, &[Limits]),
+    checks: &mut Checks,
+) {
+    let Some(change) = before.rewritten_in(after) else { return };
+    let (old, mut new) = (before.own_runs(), after.own_runs());
+    if let Some((sweep, _)) = [(after, &new), (before, &old)].into_iter().find(|(_, runs)| runs.is_empty()) {
+        let resume = (!sweep.build.own_values().is_empty()).then(|| sweep.with_flags(""));
+        return checks.doubt(format!("{change}, and {} has not measured its own value", sweep.name), resume);
+    }
+    // Runs are paired by their values.
+    for RunRecord { run, .. } in &mut new {
+        for (name, value) in before.build.own_values() {
+            match run.parameters.iter_mut().find(|(own, _)| *own == name) {
+                Some((_, own)) => *own = value,
+                None => run.batch_timeout = old[0].run.batch_timeout,
+            }
+        }
+    }
+    let [old, new] = [(before, &old), (after, &new)]
+        .map(|(sweep, runs)| GatedSweep::of_records(&sweep.name, runs).as_whole());
+    match regression(&old, &[new], question, Required::All).pop() {
+        Some(Gate::Fail(reasons)) => {
+            checks.failures.push(format!("{change}, and what was {}", reasons.join("; what was ")))
+        }
+        Some(Gate::Undecided(doubt)) => checks.doubt(
+            format!("{change}, and {}", doubt.missing),
+            [after, before].into_iter().filter_map(|sweep| sweep.with_runs(PROOF as u32)),
+        ),
+        _ => {}
+    }
 }
 
 /// Names the gated metrics, with the verb.

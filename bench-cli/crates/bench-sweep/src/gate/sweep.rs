@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bench_harness::plural::{are, count};
+use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 
@@ -11,7 +12,10 @@ use crate::analysis::series::{Point, Series};
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{SHARDS_FOLDER, StoredSweep, extension};
 use crate::campaign::tune;
+use crate::campaign::{answer, sweep::folder::build_in};
+use crate::engine::Backend;
 use crate::record::RunRecord;
+use crate::spec::description::Build;
 use crate::spec::shard::Shard;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 
@@ -26,6 +30,7 @@ pub struct GatedSweep<'a> {
     /// The directory in which the node's relative path resolves, unless that is the current one.
     start: Option<PathBuf>,
     pub(super) progress: Progress,
+    pub(super) build: Build,
 }
 
 /// How the records of a sweep compare with its plan.
@@ -61,7 +66,7 @@ impl<'a> GatedSweep<'a> {
                 ..gated
             };
         };
-        gated.spec = Some(spec);
+        (gated.spec, gated.build) = (Some(spec), build_in(folder));
         gated.start = spec.start(folder).filter(|start| Some(start) != std::env::current_dir().ok().as_ref());
         let absolute = std::path::absolute(folder).ok().filter(|_| gated.start.is_some());
         gated.folder = absolute.unwrap_or_else(|| folder.to_owned());
@@ -85,6 +90,7 @@ impl<'a> GatedSweep<'a> {
             records,
             spec: None,
             folder: PathBuf::new(),
+            build: Build::default(),
             start: None,
             progress,
         }
@@ -105,6 +111,47 @@ impl<'a> GatedSweep<'a> {
 
     pub fn unfinished(&self) -> Option<&Unfinished> {
         if let Progress::Unfinished(unfinished) = &self.progress { Some(unfinished) } else { None }
+    }
+
+    /// Returns the runs of the node's source as it is written, from the grid or from after it.
+    pub(super) fn own_runs(&self) -> Vec<RunRecord> {
+        let further = self
+            .spec
+            .and_then(|spec| answer::read(&self.folder, spec, self.records).ok())
+            .unwrap_or_default()
+            .further;
+        let own = self.build.own_values();
+        self.records.iter().chain(&further).filter(|record| record.run.has_values(&own)).cloned().collect()
+    }
+
+    /// Says how the varied constants of `later` are written differently, which no row of a grid shows.
+    pub fn rewritten_in(&self, later: &GatedSweep<'_>) -> Option<String> {
+        let [before, after] = [self, later].map(|sweep| sweep.build.written());
+        let list = |all: &[(&str, &str)]| {
+            all.iter()
+                .map(|(name, value)| format!("{} {value}", name.replace('_', " ")))
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
+        (!before.is_empty() && !after.is_empty() && before != after)
+            .then(|| format!("the source went from {} to {}", list(&before), list(&after)))
+    }
+
+    /// Says that the simulated clocks of `later` start on another date, and how to avoid that.
+    pub fn other_date_in(&self, later: &GatedSweep<'_>) -> Option<String> {
+        let date = |sweep: &GatedSweep<'_>| {
+            sweep.build.start_date.filter(|_| {
+                sweep.spec.is_some_and(|spec| spec.backend() == Backend::Runner(ClockKind::Simulated))
+            })
+        };
+        let (before, after) = date(self).zip(date(later)).filter(|(before, after)| before != after)?;
+        Some(format!(
+            "the start_date of {} is {before}, and that of {} is {after}, so equal seeds give other runs if the node reads the clock; \
+             for the same date: {PROGRAM} sweep --spec {}",
+            self.name,
+            later.name,
+            shell::path(&self.folder)
+        ))
     }
 
     fn progress_of(&self, spec: &SweepSpec, extension: Option<&SweepSpec>) -> anyhow::Result<Progress> {
@@ -227,7 +274,7 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
-    fn with_flags(&self, flags: &str) -> Command {
+    pub(super) fn with_flags(&self, flags: &str) -> Command {
         let text = format!("{PROGRAM} sweep --spec {0} --out {0}{flags}", shell::path(&self.folder));
         Command { text, start: self.start.clone() }
     }

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::start_date::StartDate;
+use bench_test::options::value::Value;
 use bench_test::source::{Anchor, Recipe};
 use bench_test::text;
 use serde::de::IgnoredAny;
@@ -67,6 +68,27 @@ impl Build {
     /// Returns how the node is made from `path`, if that is its source code.
     pub fn recipe<'a>(&'a self, path: &'a Path) -> Option<Recipe<'a>> {
         Some(Recipe { path, command: self.command(), bin: self.source.as_ref()?.bin.as_deref() })
+    }
+
+    /// Returns the parameter of each varied constant, with the value that the source has there, if that is stored.
+    pub fn written(&self) -> Vec<(&str, &str)> {
+        let anchors = self.source.iter().flat_map(|table| &table.vary);
+        let mut written: Vec<_> =
+            anchors.filter_map(|anchor| Some((&*anchor.parameter, anchor.value.as_deref()?))).collect();
+        written.sort_by_key(|(name, _)| *name);
+        written.dedup();
+        written
+    }
+
+    /// Returns the configuration that the source is as it is written. There is none if two constants of one parameter
+    /// differ, or the parameter cannot have the constant's value.
+    pub(crate) fn own_values(&self) -> Vec<(String, Value)> {
+        let value = |same: &[(&str, &str)]| {
+            let [(name, text)] = *same else { return None };
+            let [only] = Parameter::named(name).ok()?.read(text).ok()?.try_into().ok()?;
+            Some((name.to_owned(), only.value))
+        };
+        self.written().chunk_by(|a, b| a.0 == b.0).map(value).collect::<Option<_>>().unwrap_or_default()
     }
 
     /// Serializes the table, to be appended to a [`SpecFile`]. An empty table is left out.

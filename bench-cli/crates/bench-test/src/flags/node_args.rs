@@ -12,7 +12,7 @@ use crate::options::list::{self, Choice};
 use crate::options::setting_table::SettingDef;
 use crate::options::template::{self, BATCH_TIMEOUT};
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use crate::source::{Conditions, Profile, Recipe, Source};
+use crate::source::{Conditions, Effort, Profile, Purpose, Recipe, Source};
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]
@@ -50,8 +50,7 @@ impl NodeArgs {
             node.args.iter_mut().chain(node.env.iter_mut().map(|(_, value)| value)).collect();
         for (name, ..) in bindings.iter().filter(|(name, ..)| *name != BATCH_TIMEOUT) {
             ensure!(
-                words.iter().any(|word| template::uses(word, name))
-                    || self.source.vary.iter().any(|vary| vary.parameter == *name),
+                words.iter().any(|word| template::uses(word, name)) || self.source.source.is_some(),
                 "nothing uses the parameter {name}: write {{{name}}} in --node-args or --node-env where the node should find it"
             );
         }
@@ -70,7 +69,8 @@ impl NodeArgs {
         &self,
         node: &mut NodeCommand,
         build: &BuildArgs,
-        settings: &Settings,
+        (settings, purpose): (&Settings, Purpose<'_>),
+        trailing: &[String],
         is_quiet: bool,
     ) -> anyhow::Result<()> {
         let Some(path) = &self.source.source else { return Ok(()) };
@@ -83,22 +83,25 @@ impl NodeArgs {
         if let Some(vary) = self.source.vary.iter().find(|vary| !is_given(&vary.parameter)) {
             bail!(UsageError::new(vary.without_values()));
         }
-        let mut source = Source::open(recipe, Profile::Debug)?;
+        let mut source = Source::open(recipe, purpose, Profile::Debug, is_quiet)?;
         source.select(&self.source.vary, &[])?;
         let LaunchArgs { node_args, node_env } = &self.launch;
-        let is_passed = node_args
+        let texts = || node_args.iter().chain(trailing).chain(node_env.iter().map(|(_, value)| value));
+        let mut unused: Vec<&str> = bindings.iter().map(|(name, ..)| *name).collect();
+        unused.retain(|name| !source.varies(name) && !texts().any(|text| template::uses(text, name)));
+        unused
             .iter()
-            .chain(node_env.iter().map(|(_, value)| value))
-            .any(|text| template::uses(text, BATCH_TIMEOUT));
+            .filter(|name| **name != BATCH_TIMEOUT)
+            .try_for_each(|name| source.vary_namesake(name))?;
         let mut notes = Vec::new();
-        if is_given(BATCH_TIMEOUT) && !is_passed && source.lacks_timeout() {
-            notes = source.find_timeout(&Conditions { settings, node, values: &values }, is_quiet)?;
+        if unused.contains(&BATCH_TIMEOUT) {
+            notes =
+                source.find_timeout(&Conditions { settings, node, values: &values }, Effort::Experiment)?;
         }
-        if !is_quiet {
-            source.announce(&notes);
-        }
+        source.announce(&notes);
         source.build(std::slice::from_ref(&values))?;
         node.bin = source.program(&values)?;
+        let recipe = Recipe { path: source.chosen().unwrap_or(path), ..recipe };
         node.env.push(recipe.variable(&source.varied()).fill(&bindings)?);
         Ok(())
     }

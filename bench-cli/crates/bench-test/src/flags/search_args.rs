@@ -20,6 +20,7 @@ use crate::options::usage::UsageError;
 use crate::options::value_list::ValueList;
 use crate::parallel::cores;
 use crate::search::{Explorer, Search, tactic_named};
+use crate::source::Purpose;
 
 /// How long a search runs if neither `--for` nor `--runs` is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -119,7 +120,11 @@ impl SearchArgs {
         self.node_flags.build_source(
             &mut search.node,
             &self.build,
-            &search.settings,
+            (
+                &search.settings,
+                Purpose { challenge: self.challenge.as_deref(), workload: Some(search.settings.workload) },
+            ),
+            &self.trailing_args,
             self.verbosity.quiet,
         )?;
         let challenge = self.challenge.as_deref().map(Challenge::from_names).transpose()?.map(|all| all[0]);

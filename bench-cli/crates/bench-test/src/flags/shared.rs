@@ -158,11 +158,11 @@ pub struct SourceArgs {
     /// Your files are never changed.
     #[arg(long, value_name = "PATH")]
     pub source: Option<PathBuf>,
-    /// The constant that the batch timeout replaces: FILE:LINE or NAME [default: found by experiment]
+    /// The timeout's constant: FILE:LINE or NAME
     ///
-    /// fanout=FANOUT does the same for a --param. Add :COLUMN if a line has several constants, and :ms or :s if the unit is
+    /// By default, an experiment finds it. fanout=FANOUT does the same for a --param. Add :COLUMN if a line has several constants, and :ms or :s if the unit is
     /// unknown. Repeatable.
-    #[arg(long, value_name = "CONSTANT", hide_short_help = true)]
+    #[arg(long, value_name = "CONSTANT")]
     pub vary: Vec<Vary>,
 }
 

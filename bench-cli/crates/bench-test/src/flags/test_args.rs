@@ -24,6 +24,7 @@ use crate::options::engine::{ClockKind, EngineKind};
 use crate::options::setting_table::SettingDef;
 use crate::options::start_date::StartDate;
 use crate::options::usage::{UsageError, random_seed};
+use crate::source::Purpose;
 use crate::suite::plan_file::PlanFile;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
 use crate::text;
@@ -114,12 +115,26 @@ impl Invocation {
         let args = TestArgs::from_arg_matches(&matches)?;
         let mut notes = Vec::new();
         let TestConfig { mut node, settings, .. } = args.config(stages[0].map(|(_, stage)| stage))?;
-        args.node_flags.build_source(&mut node, &args.build, &settings, args.verbosity.quiet).map_err(
-            |error| {
+        // One program must serve all of several challenges.
+        let names: Vec<_> = stages.iter().map(|stage| stage.map(|(challenge, _)| challenge.name)).collect();
+        let purpose = Purpose {
+            challenge: names[0].filter(|_| names.iter().all(|name| *name == names[0])),
+            workload: Some(settings.workload).filter(|first| {
+                stages.iter().flatten().all(|(_, stage)| stage.settings().workload == *first)
+            }),
+        };
+        args.node_flags
+            .build_source(
+                &mut node,
+                &args.build,
+                (&settings, purpose),
+                &args.trailing_args,
+                args.verbosity.quiet,
+            )
+            .map_err(|error| {
                 let status = if error.is::<UsageError>() { BAD_ARGUMENTS_STATUS } else { CRASHED_STATUS };
                 EarlyExit { status, ..EarlyExit::from(error) }
-            },
-        )?;
+            })?;
         let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
         args.start_date.or(implied_date).unwrap_or_default().apply_to(&mut node);
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {

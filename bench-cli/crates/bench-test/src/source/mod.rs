@@ -1,14 +1,22 @@
 //! `--source`: turns a configuration into a program, by building the user's source with other constants.
 //!
 //! ```text
-//! folder ─► project ─► constants ─► --vary, an anchor or the experiment ─► edits ─► toolchain ─► a program in the cache
+//! folder ─► project ─► snapshot ─► constants ─► --vary or the experiment ─► edits ─► copy ─► toolchain ─► program
+//!                          └─► provenance
 //! ```
 //!
-//! The source files are read once, so that an edit during a sweep does not mix two builds. None is ever written.
+//! The rule: **a build in the copy equals a build in the user's folder after the patch.**
 
+mod builds;
+pub(crate) mod cache;
 mod constant;
+mod copy;
 mod experiment;
+pub mod linux;
 mod project;
+mod provenance;
+mod references;
+mod snapshot;
 mod tokens;
 mod toolchain;
 mod tree;
@@ -16,26 +24,25 @@ mod units;
 mod vary;
 
 use std::collections::HashSet;
-use std::fs;
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 
 use self::constant::Constant;
-pub use self::experiment::Conditions;
+pub use self::experiment::{Conditions, Effort};
 use self::project::Project;
+pub use self::project::Purpose;
+pub use self::provenance::Provenance;
 use self::tokens::Language;
-use self::toolchain::Build;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
 use crate::errln;
 use crate::options::shell;
 use crate::options::template::{BATCH_TIMEOUT, EnvTemplate};
-use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE, UsageError};
+use crate::options::usage::{SOURCE_VARIABLE, UsageError};
 use crate::options::value::Value;
-use crate::parallel::{cores, in_parallel};
 
 /// The values of a configuration's parameters, by name.
 pub type Values = [(String, Value)];
@@ -85,11 +92,13 @@ pub struct Source {
     files: Vec<File>,
     constants: Vec<Constant>,
     varied: Vec<Varied>,
-    /// A digest of the inputs that are not in `files`.
-    other_inputs: String,
-    cache: PathBuf,
-    /// The programs that this process has built.
-    built: Mutex<HashSet<PathBuf>>,
+    /// The path of the program, if `--source` named a folder with several.
+    chosen: Option<PathBuf>,
+    command: Option<String>,
+    /// The folder of the builds, in the cache.
+    folder: PathBuf,
+    builds: Mutex<builds::Builds>,
+    is_quiet: bool,
 }
 
 #[derive(Debug)]
@@ -108,12 +117,11 @@ struct Edit {
 
 impl File {
     fn new(path: PathBuf, bytes: Vec<u8>) -> Option<File> {
-        Some(File { language: Language::from_path(&path)?, path, bytes })
+        Some(File { language: Language::of(&path, &bytes)?, path, bytes })
     }
 
-    /// Returns the text with the same offsets as the bytes, whatever their encoding.
     fn searchable(&self) -> String {
-        self.bytes.iter().map(|byte| if byte.is_ascii() { char::from(*byte) } else { '_' }).collect()
+        tokens::searchable(&self.bytes)
     }
 
     fn edited(&self, edits: &[&Edit]) -> Vec<u8> {
@@ -129,47 +137,48 @@ impl File {
 
 impl Source {
     /// Reads the source. No constant is varied yet.
-    pub fn open(Recipe { path, command, bin }: Recipe<'_>, profile: Profile) -> anyhow::Result<Source> {
-        let found = path.canonicalize().map_err(|error| {
-            UsageError::new(format!(
-                "--source {}: {error}; name the node's folder or main file",
-                path.display()
-            ))
-        })?;
-        let project = match (command, bin) {
-            (_, Some(bin)) => Project::from_command(&found, command, bin)?,
-            (Some(_), None) => {
-                bail!(UsageError::new("with --source, --build needs --bin, the program that it writes"))
-            }
-            (None, None) => Project::find(&found)?,
+    pub fn open(
+        recipe: Recipe<'_>,
+        purpose: Purpose<'_>,
+        profile: Profile,
+        is_quiet: bool,
+    ) -> anyhow::Result<Source> {
+        let (project, chosen) = Project::open(recipe, purpose)?;
+        if let Some(chosen) = chosen.as_ref().filter(|_| !is_quiet) {
+            errln!("node: {} (chosen by its name; --source names another)", chosen.display());
+        }
+        let file = |path: &PathBuf| {
+            let bytes =
+                project.snapshot.bytes(path).with_context(|| format!("cannot read {}", path.display()))?;
+            Ok(File::new(path.clone(), bytes.to_vec()))
         };
-        let read = |path: &PathBuf| fs::read(path).with_context(|| format!("cannot read {}", path.display()));
-        let files = project
-            .code
-            .iter()
-            .map(|path| Ok(File::new(path.clone(), read(path)?)))
-            .collect::<anyhow::Result<Vec<_>>>()?;
-        let files: Vec<File> = files.into_iter().flatten().collect();
-        // Logs, notes and results beside the source are no part of it.
-        let is_input = |path: &&PathBuf| {
-            let is_manifest =
-                ["go.mod", "Cargo.toml", "package.json", "Makefile"].iter().any(|name| path.ends_with(name));
-            (is_manifest || Language::from_path(path).is_some()) && !project.code.contains(path)
-        };
-        let others =
-            project.inputs.iter().filter(is_input).map(read).chain(command.map(|command| Ok(command.into())));
-        let other_inputs = tree::digest(others.collect::<anyhow::Result<Vec<_>>>()?);
-        let constants = constant::scan(&files);
+        let files: Vec<File> =
+            project.code.iter().filter_map(|path| file(path).transpose()).collect::<anyhow::Result<_>>()?;
+        // Machines may share a cache, but not its locks.
+        let host = rustix::system::uname();
+        let identity = format!(
+            "{:?} {:?} {profile:?} {}",
+            host.nodename(),
+            project.toolchain,
+            project.snapshot.digest()
+        );
         Ok(Source {
+            folder: cache::folder()?.join(cache::digest([identity])),
+            constants: constant::scan(&files),
+            command: recipe.command.map(str::to_owned),
+            varied: Vec::new(),
+            builds: Mutex::default(),
             project,
             profile,
             files,
-            constants,
-            varied: Vec::new(),
-            other_inputs,
-            cache: tree::cache()?,
-            built: Mutex::default(),
+            chosen,
+            is_quiet,
         })
+    }
+
+    /// Returns the value of `--source` that names this program alone, if the given one has several.
+    pub fn chosen(&self) -> Option<&Path> {
+        self.chosen.as_deref()
     }
 
     /// Returns the program's name.
@@ -187,52 +196,16 @@ impl Source {
         Ok(())
     }
 
-    /// Returns whether the node gets its batch timeout neither from a varied constant nor from its environment.
-    pub fn lacks_timeout(&self) -> bool {
-        let is_read = self.files.iter().any(|file| {
-            let text = file.searchable();
-            let is_variable = |token: &tokens::Token<'_>| {
-                token.kind == tokens::Kind::Text && token.text.contains(BATCH_TIMEOUT_VARIABLE)
-            };
-            text.contains(&format!("env.{BATCH_TIMEOUT_VARIABLE}"))
-                || tokens::tokens(&text, file.language).iter().any(is_variable)
-        });
-        !is_read && self.varied.iter().all(|varied| varied.parameter != BATCH_TIMEOUT)
-    }
-
-    /// Finds the batch timeout by experiment, and varies it. Returns a line on each runner-up.
-    pub fn find_timeout(
-        &mut self,
-        conditions: &Conditions<'_>,
-        is_quiet: bool,
-    ) -> anyhow::Result<Vec<String>> {
-        if !is_quiet && std::io::IsTerminal::is_terminal(&std::io::stderr()) {
-            errln!("finding the batch timeout: building the node with each of its durations doubled");
-        }
-        let (constant, effects) = self.experiment(conditions)?;
-        let vary = |constant: &Constant| self.vary(&Varied::new(BATCH_TIMEOUT, constant, None));
-        if constant.ms().is_none() {
-            let (vary, code) = (vary(constant), self.code(constant, None));
-            bail!(UsageError::new(format!(
-                "the batch timeout is `{code}`, but its unit is unknown; add --vary {vary}:ms or --vary {vary}:s"
-            )));
-        }
-        let line = |effect: &experiment::Effect<'_>| {
-            format!(
-                "also matters: --vary {}  {} ({})",
-                vary(effect.constant),
-                self.code(effect.constant, None),
-                effect.describe()
-            )
-        };
-        let (others, varied) =
-            (effects.iter().skip(1).map(line).collect(), Varied::new(BATCH_TIMEOUT, constant, None));
-        self.varied.push(varied);
-        Ok(others)
+    /// Returns whether a constant is varied for `parameter`.
+    pub fn varies(&self, parameter: &str) -> bool {
+        self.varied.iter().any(|varied| varied.parameter == parameter)
     }
 
     /// Prints which constants are varied, and then `notes`.
     pub fn announce(&self, notes: &[String]) {
+        if self.is_quiet {
+            return;
+        }
         for varied in &self.varied {
             let vary = Vary::to_string(&self.vary(varied));
             let place = vary.strip_prefix(&format!("{}=", varied.parameter)).unwrap_or(&vary);
@@ -253,20 +226,6 @@ impl Source {
     /// Returns the batch timeout that the source has, in milliseconds, if a constant is varied for it.
     pub fn own_timeout_ms(&self) -> Option<f64> {
         self.varied.iter().find(|varied| varied.parameter == BATCH_TIMEOUT)?.constant.ms()
-    }
-
-    /// Returns the configuration that the source is as written, with the types of `like`. There is none if two constants
-    /// of one parameter differ.
-    pub fn own_values(&self, like: &Values) -> Option<Vec<(String, Value)>> {
-        let mut own = Vec::new();
-        for (name, like) in like {
-            let mut values =
-                self.varied.iter().filter(|one| one.parameter == *name).map(|one| one.constant.get(like));
-            if let Some(first) = values.next() {
-                own.push((name.clone(), first.clone().filter(|_| values.all(|other| other == first))?));
-            }
-        }
-        Some(own)
     }
 
     fn candidates(&self) -> Vec<&Constant> {
@@ -302,69 +261,6 @@ impl Source {
     fn contents(&self, edits: &[Edit]) -> impl Iterator<Item = (&File, Vec<u8>)> {
         let own = |index: usize| edits.iter().filter(|edit| edit.file == index).collect::<Vec<_>>();
         self.files.iter().enumerate().map(move |(index, file)| (file, file.edited(&own(index))))
-    }
-
-    /// Returns a digest of the source. It leaves out the varied constants, so a sweep resumes after its patch is applied.
-    pub fn digest(&self) -> String {
-        let blank = |Varied { constant, .. }: &Varied| Edit {
-            file: constant.file,
-            span: constant.span.clone(),
-            text: "{}".to_owned(),
-        };
-        self.digest_with(&self.varied.iter().map(blank).collect::<Vec<_>>())
-    }
-
-    fn digest_with(&self, edits: &[Edit]) -> String {
-        tree::digest(self.contents(edits).map(|(_, bytes)| bytes).chain([self.other_inputs.clone().into()]))
-    }
-
-    /// Returns the path of a configuration's program, which exists after [`Source::build`].
-    pub fn program(&self, values: &Values) -> anyhow::Result<PathBuf> {
-        Ok(self.path(&self.edits(values)?))
-    }
-
-    fn path(&self, edits: &[Edit]) -> PathBuf {
-        let identity = format!("{:?} {:?} {}", self.project.folder, self.profile, self.digest_with(edits));
-        self.cache.join(tree::digest([identity])).join(&self.project.name)
-    }
-
-    /// Builds the programs of `configurations`, unless this process has done so.
-    pub fn build(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
-        let mut all =
-            configurations.iter().map(|values| self.edits(values)).collect::<anyhow::Result<Vec<_>>>()?;
-        let mut seen = HashSet::new();
-        all.retain(|edits| seen.insert(self.path(edits)));
-        let mut outcome = Ok(());
-        in_parallel(
-            cores().get(),
-            all.iter(),
-            |edits| self.built(edits),
-            |built| {
-                outcome = built.map(drop);
-                outcome.is_ok()
-            },
-        );
-        outcome
-    }
-
-    fn built(&self, edits: &[Edit]) -> anyhow::Result<PathBuf> {
-        let (program, built) =
-            (self.path(edits), || self.built.lock().unwrap_or_else(PoisonError::into_inner));
-        if !built().contains(&program) {
-            let contents = self.contents(edits).map(|(file, bytes)| (&*file.path, bytes)).collect();
-            let Source { project, profile, cache, .. } = self;
-            Build {
-                project,
-                profile: *profile,
-                cache,
-                contents,
-                is_edited: !edits.is_empty(),
-                program: &program,
-            }
-            .run()?;
-            built().insert(program.clone());
-        }
-        Ok(program)
     }
 
     /// Returns the folder in which patches apply: the current one, if it contains all of the source.

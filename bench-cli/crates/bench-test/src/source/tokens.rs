@@ -33,6 +33,20 @@ impl Language {
         })
     }
 
+    /// Returns the language of a file that begins with `head`: by its extension, or else by its `#!` line.
+    pub fn of(path: &Path, head: &[u8]) -> Option<Language> {
+        Language::from_path(path).or_else(|| {
+            let line =
+                String::from_utf8_lossy(head.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?);
+            let has = |names: &[&str]| names.iter().any(|name| line.contains(name));
+            Some(match () {
+                () if has(&["python", "pypy", "uv run"]) => Language::Python,
+                () if has(&["node", "deno", "bun", "tsx"]) => Language::JavaScript,
+                () => Language::Other(true, "#"),
+            })
+        })
+    }
+
     fn line_comment(self) -> &'static str {
         match self {
             Language::Python => "#",
@@ -170,6 +184,11 @@ fn number(rest: &str) -> (Option<Kind>, usize) {
 pub(super) fn split_suffix(literal: &str) -> (&str, &str) {
     let suffix = literal.find(|letter: char| letter.is_ascii_alphabetic() && !matches!(letter, 'e' | 'E'));
     literal.split_at(suffix.unwrap_or(literal.len()))
+}
+
+/// Returns text with the same offsets as `bytes`, whatever their encoding.
+pub(super) fn searchable(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| if byte.is_ascii() { char::from(*byte) } else { '_' }).collect()
 }
 
 #[cfg(test)]

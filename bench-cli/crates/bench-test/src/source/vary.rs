@@ -8,9 +8,11 @@ use anyhow::{bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::Source;
+use super::Values;
 use super::constant::{Constant, Form};
 use crate::options::shell;
 use crate::options::template::BATCH_TIMEOUT;
+use crate::options::usage::UsageError;
 
 const UNITS: [(&str, f64); 4] = [("ns", 1e-6), ("us", 1e-3), ("ms", 1.0), ("s", 1e3)];
 
@@ -101,6 +103,9 @@ pub struct Anchor {
     /// Which of how many equal lines in the file it is, if there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     occurrence: Option<[usize; 2]>,
+    /// What the source has in its place, as a value of the parameter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
     /// The unit, if the user has stated it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unit: Option<String>,
@@ -212,7 +217,7 @@ impl Source {
     /// Finds the constant that a sweep has stored.
     pub(super) fn relocate(
         &self,
-        Anchor { parameter, file, code, occurrence, unit }: &Anchor,
+        Anchor { parameter, file, code, occurrence, unit, value: _ }: &Anchor,
     ) -> anyhow::Result<Varied> {
         let mut found: Vec<&Constant> =
             self.constants.iter().filter(|one| shape(&self.code(one, Some("{}"))) == shape(code)).collect();
@@ -232,8 +237,27 @@ impl Source {
         Ok(Varied::new(parameter, found[number - 1], unit.as_deref()))
     }
 
-    /// Returns what finds the varied constants again.
-    pub fn anchors(&self) -> Vec<Anchor> {
+    /// Varies the constant that is named like `parameter`, in any letter case.
+    pub fn vary_namesake(&mut self, parameter: &str) -> anyhow::Result<()> {
+        let plain = |name: &str| name.replace('_', "").to_lowercase();
+        let named: Vec<&Constant> = self
+            .constants
+            .iter()
+            .filter(|one| one.name.as_deref().map(plain) == Some(plain(parameter)))
+            .collect();
+        let [only] = named[..] else {
+            bail!(UsageError::new(format!(
+                "nothing uses the parameter {parameter}; name its constant with --vary {parameter}=NAME, or write {{{parameter}}} in \
+                 --node-args or --node-env{}",
+                self.list(parameter, &named)
+            )));
+        };
+        self.varied.push(Varied::new(parameter, only, None));
+        Ok(())
+    }
+
+    /// Returns what finds the varied constants again. Their values get the types of `like`.
+    pub fn anchors(&self, like: &Values) -> Vec<Anchor> {
         let anchor = |Varied { parameter, constant, unit }: &Varied| {
             let code = self.code(constant, Some("{}"));
             let is_twin = |other: &&Constant| {
@@ -248,6 +272,12 @@ impl Source {
             Anchor {
                 parameter: parameter.clone(),
                 file: self.stored_path(constant),
+                value: like.iter().find(|(name, _)| name == parameter).map(|(_, like)| {
+                    match constant.get(like) {
+                        Some(value) => value.to_string(),
+                        None => format!("{}ms", constant.ms().unwrap_or_default()),
+                    }
+                }),
                 code,
                 occurrence,
                 unit: unit.clone(),

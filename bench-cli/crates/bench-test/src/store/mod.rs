@@ -52,7 +52,11 @@ impl Store {
     pub(crate) fn create_unlinked(directory: &Path, workload: WorkloadKind) -> io::Result<Store> {
         let root = std::path::absolute(directory.join("store"))?;
         let runs = root.join(workload.name());
+        let is_new = !root.exists();
         fs::create_dir_all(&runs).map_err(|error| with_path("create", &runs, &error))?;
+        if is_new {
+            let _ = fs::write(root.join(".gitignore"), "*\n");
+        }
         // The directory is named after the current millisecond. If another run has taken that name, try
         // again.
         let path = loop {

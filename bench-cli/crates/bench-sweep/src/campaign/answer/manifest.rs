@@ -1,6 +1,5 @@
 //! `answer/answer.toml`: what the rows of a sweep do not say about its answer.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -19,8 +18,6 @@ const FILE: &str = "answer/answer.toml";
 pub(crate) struct Manifest {
     /// The folder in which the patches apply, if there are any.
     pub source: Option<PathBuf>,
-    /// The values of the varied constants in the source.
-    pub own: BTreeMap<String, String>,
     /// The limits of `tune`, if it has made the folder.
     pub tuned: Option<Limits>,
     pub confirmed: Vec<Confirmed>,

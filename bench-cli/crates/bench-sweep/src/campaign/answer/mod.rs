@@ -73,7 +73,7 @@ impl Question<'_> {
         if self.needs_runs() { self.try_partitions(observer) } else { Ok(()) }
     }
 
-    /// Stores the source's own values, and a patch for each configuration that has run.
+    /// Stores a patch for each configuration that has run.
     ///
     /// # Errors
     /// If a file cannot be written.
@@ -83,9 +83,7 @@ impl Question<'_> {
             return Ok(());
         };
         let base = relative(&source.patch_base()?, &directory.canonicalize()?);
-        let own =
-            kept_node.own_values(&self.grid.spec).into_iter().map(|(name, value)| (name, value.to_string()));
-        self.update(|manifest| (manifest.source, manifest.own) = (Some(base), own.collect()))?;
+        self.update(|manifest| manifest.source = Some(base))?;
         stored::write_patches(directory, source, self.grid.records.iter().chain(&self.follow_up()?.further))
     }
 
@@ -105,7 +103,7 @@ impl Question<'_> {
 
     /// Returns the runs of the source as it is written that the grid lacks.
     fn own_runs(&self) -> anyhow::Result<Vec<RunSpec>> {
-        let (mut spec, own) = (self.grid.spec.clone(), self.options.kept_node.own_values(&self.grid.spec));
+        let (mut spec, own) = (self.grid.spec.clone(), self.options.kept_node.own_values());
         if own.is_empty() {
             return Ok(Vec::new());
         }

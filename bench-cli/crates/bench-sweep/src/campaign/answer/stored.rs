@@ -11,11 +11,11 @@ use bench_test::source::{Source, relative};
 use super::manifest::{Confirmed, Manifest};
 use super::{PARTITIONS, PATCHES, SEARCH};
 use crate::analysis::conclusions::{Confirmation, FollowUp, Partitioned};
-use crate::campaign::sweep::{CSV_FILE, StoredSweep, folder};
+use crate::campaign::sweep::folder;
 use crate::campaign::tune;
 use crate::record::RunRecord;
 use crate::spec::names::plain_name;
-use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
+use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// Reads what has followed the `grid` of the sweep in `directory`.
 ///
@@ -45,9 +45,6 @@ pub fn read(directory: &Path, spec: &SweepSpec, grid: &[RunRecord]) -> anyhow::R
             record,
         })
     };
-    let value = |(name, text): (String, String)| {
-        Some((name.clone(), Parameter::named(&name).ok()?.read(&text).ok()?.pop()?.value))
-    };
     let here = directory.canonicalize().unwrap_or_default();
     let source =
         manifest.source.map(|source| directory.join(source).canonicalize().unwrap_or_else(|_| here.clone()));
@@ -55,7 +52,7 @@ pub fn read(directory: &Path, spec: &SweepSpec, grid: &[RunRecord]) -> anyhow::R
         further,
         confirmations: manifest.confirmed.into_iter().map(confirmation).collect::<Result<_, _>>()?,
         partitioned: runs(&directory.join(PARTITIONS))?.into_iter().filter_map(partitioned).collect(),
-        own: manifest.own.into_iter().filter_map(value).collect(),
+        own: folder::build_in(directory).own_values(),
         tuned: manifest.tuned.as_ref().map(Limits::goal),
         folder_from_source: source.as_ref().map(|source| relative(&here, source)),
         source,

@@ -32,6 +32,12 @@ fn remove_extension(directory: &Path) -> anyhow::Result<()> {
 pub const ORIGIN_FILE: &str = "origin.toml";
 /// The file that records which runs were asked for when a sweep was extended.
 pub(super) const EXTENSION_FILE: &str = "extension.toml";
+/// The file that has a digest of each file of the node's source.
+pub(super) const SOURCE_FILE: &str = "source.toml";
+
+/// The file that keeps the files of runs out of the user's repository.
+pub(super) const IGNORE_FILE: &str = ".gitignore";
+
 /// The file that holds a sweep's records.
 pub const CSV_FILE: &str = "sweep.csv";
 /// The subfolder that holds one directory per run.
@@ -153,6 +159,8 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
                 SPEC_FILE,
                 EXTENSION_FILE,
                 ORIGIN_FILE,
+                SOURCE_FILE,
+                IGNORE_FILE,
                 distribution::LATENCIES_FILE,
                 ROUTES_FILE,
                 RUNS_FOLDER,

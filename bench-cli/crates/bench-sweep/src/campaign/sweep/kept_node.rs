@@ -17,12 +17,11 @@ use bench_harness::settings::NodeCommand;
 use bench_test::options::start_date::StartDate;
 use bench_test::options::value::Value;
 use bench_test::program::on_path;
-use bench_test::source::{Profile, Source};
+use bench_test::source::{Profile, Purpose, Source};
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
 use crate::engine::programs::Programs;
-use crate::spec::SweepSpec;
 use crate::spec::description::Build;
 use crate::spec::{Node, RunSpec};
 
@@ -107,7 +106,10 @@ impl KeptNode {
         let (Node::Program(path), Some(table)) = (node, &build.source) else {
             return Ok(KeptNode::new(build, None));
         };
-        let mut source = Source::open(build.recipe(path).expect("it has a source"), Profile::Release)?;
+        let recipe = build.recipe(path).expect("it has a source");
+        // A stored command is shown before it runs.
+        let mut source =
+            Source::open(recipe, Purpose::default(), Profile::Release, recipe.command.is_none())?;
         source.select(&[], &table.vary)?;
         Ok(KeptNode::new(build, Some(source)))
     }
@@ -127,9 +129,8 @@ impl KeptNode {
     }
 
     /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.
-    pub(crate) fn own_values(&self, spec: &SweepSpec) -> Vec<(String, Value)> {
-        let own = || self.source()?.own_values(&spec.first_run().ok()?.values());
-        own().unwrap_or_default()
+    pub(crate) fn own_values(&self) -> Vec<(String, Value)> {
+        self.build.as_ref().map(Build::own_values).unwrap_or_default()
     }
 
     /// Returns the command that starts a node of `run`, after [`KeptNode::build`].

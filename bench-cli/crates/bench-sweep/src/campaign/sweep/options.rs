@@ -118,10 +118,13 @@ impl Options {
         })
     }
 
-    /// Returns the date on which the sweep's simulated clocks start. A resumed sweep keeps its own.
+    /// Returns the date on which the sweep's simulated clocks start. A resumed sweep keeps its own, and a shard
+    /// takes that of the others.
     pub(super) fn start_date(&self) -> StartDate {
         let resumes = self.existing != Existing::Replace;
-        let stored = resumes.then(|| super::folder::build_in(&self.directory).start_date).flatten();
+        let folders = std::iter::once(self.directory.clone()).chain(super::prepared::siblings(self));
+        let stored =
+            folders.filter(|_| resumes).find_map(|folder| super::folder::build_in(&folder).start_date);
         stored.or_else(|| self.kept_node.build.as_ref()?.start_date).unwrap_or_default()
     }
 

@@ -6,6 +6,7 @@ use std::hash::Hasher as _;
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
+use bench_test::source::Source;
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
@@ -86,6 +87,11 @@ impl Origin {
         replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
     }
 
+    /// Returns whether the runs have measured `source`.
+    pub(crate) fn is_of(&self, source: &Source) -> bool {
+        self.node.as_ref().is_some_and(|digest| source.has_digest(digest))
+    }
+
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
     pub(crate) fn has_same_node(&self, other: &Origin) -> Option<bool> {
         // Earlier versions did not hash scripts, so compare them only if both origins have one.
@@ -124,7 +130,11 @@ impl Origin {
 pub fn have_same_node(a: &StoredSweep, b: &StoredSweep) -> bool {
     let node = |sweep: &StoredSweep| {
         let spec = sweep.spec.as_ref().filter(|spec| spec.node != Node::Bundled)?;
-        Some((Origin::read(&sweep.csv.with_file_name("")).ok()??, (spec.args.clone(), spec.env.clone())))
+        let folder = sweep.csv.with_file_name("");
+        Some((
+            Origin::read(&folder).ok()??,
+            (spec.args.clone(), spec.env.clone(), super::folder::build_in(&folder).source),
+        ))
     };
     a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
         && node(a).zip(node(b)).is_some_and(|(a, b)| a.0.has_same_node(&b.0) == Some(true) && a.1 == b.1)

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use bench_test::process::orphans;
+use bench_test::source::{Provenance, Source};
 
+use super::folder::{IGNORE_FILE, SOURCE_FILE};
 use super::origin::Origin;
 use super::resume::Remaining;
 use super::{
@@ -19,6 +21,7 @@ use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::description::Build;
+use crate::spec::names::first_names;
 use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// A sweep whose folder is prepared, and locked against other writers.
@@ -107,16 +110,11 @@ impl Work {
         let there = folder::spec_in(directory).map(|there| there.filter(|_| *existing != Existing::Replace));
         let work = || {
             let before = there?;
-            let source = options.kept_node.source().map(|source| Origin::of_digest(source.digest()));
-            if let Some((now, there)) =
-                source.as_ref().zip(Origin::read(directory).ok().flatten()).filter(|_| !records.is_empty())
-            {
-                ensure!(
-                    there.has_same_node(now) == Some(true),
-                    "the node's source has changed since its first run; runs of two builds are not one sweep\nGive another \
-                     --out or --name to keep what is there, or --force to start over"
-                );
-            }
+            let source = options
+                .kept_node
+                .source()
+                .map(|source| origin_of_source(source, options, records))
+                .transpose()?;
             let mut spec = match &before {
                 Some(before) => resume::extended(before, spec)?,
                 None => {
@@ -230,6 +228,13 @@ impl Prepared {
             options.kept_node.build.clone().or_else(|| (!replace).then(|| folder::build_in(directory)));
         let build = Build { start_date: Some(options.start_date()), ..build.unwrap_or_default() };
         folder::write_spec(directory, &work.spec, &build, is_whole)?;
+        if let Some(source) = options.kept_node.source() {
+            folder::replace_file(&directory.join(SOURCE_FILE), &toml::to_string(&source.provenance())?)?;
+        }
+        if spec.backend().spawns_process() && !directory.join(IGNORE_FILE).exists() {
+            // The sweep does not need it, so a full disk is no error here.
+            let _ = fs::write(directory.join(IGNORE_FILE), format!("/{RUNS_FOLDER}/\n"));
+        }
         if let Some(asked) = &work.extension {
             extension::write(directory, asked)?;
         }
@@ -239,6 +244,29 @@ impl Prepared {
         warnings.extend(work.upgraded.iter().map(|warning| format!("warning: {warning}")));
         Ok(Prepared { work, csv, latencies: latencies.ok(), records, warnings })
     }
+}
+
+/// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.
+///
+/// # Errors
+/// If the folder's `records` have measured another source.
+fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -> anyhow::Result<Origin> {
+    let now = source.provenance();
+    let own = Origin::read(&options.directory).ok().flatten().filter(|_| !records.is_empty());
+    let stored: Option<Provenance> = folder::read_toml(&options.directory.join(SOURCE_FILE)).ok().flatten();
+    let changed = stored.as_ref().map(|stored| stored.differences(&now));
+    if let Some(own) = own {
+        let names = changed.as_ref().map(|files| format!(" ({})", first_names(files, 3))).unwrap_or_default();
+        ensure!(
+            changed.map_or_else(|| own.is_of(source), |files| files.is_empty()),
+            "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nGive another \
+             --out or --name to keep what is there, or --force to start over"
+        );
+        return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
+    }
+    let sibling =
+        siblings(options).find_map(|other| Origin::read(&other).ok()?).filter(|other| other.is_of(source));
+    Ok(Origin::of_digest(sibling.and_then(|other| other.node).unwrap_or_else(|| now.digest())))
 }
 
 /// Returns the origin to write to `origin.toml`, or `None` to leave the file alone. The file is written for
@@ -268,7 +296,7 @@ fn origin(
 }
 
 /// Returns the folders of the other shards that are visible on this machine.
-fn siblings(Options { directory, shard, .. }: &Options) -> impl Iterator<Item = PathBuf> {
+pub(super) fn siblings(Options { directory, shard, .. }: &Options) -> impl Iterator<Item = PathBuf> {
     let all = directory.parent().filter(|_| shard.is_some()).map(folder::files_in).unwrap_or_default();
     all.into_iter().filter(|other| other.file_name() != directory.file_name())
 }

@@ -155,7 +155,7 @@ impl TuneSpec {
     }
 
     fn space(&self, options: &Options) -> Space {
-        Space::new(&self.search(), &options.kept_node.own_values(&self.sweep))
+        Space::new(&self.search(), &options.kept_node.own_values())
     }
 
     /// Estimates the size and duration of the search, without running anything.

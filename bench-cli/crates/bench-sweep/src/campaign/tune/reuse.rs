@@ -92,7 +92,10 @@ impl Tuner<'_> {
         }
         let origins =
             Origin::read(&given.csv.with_file_name(""))?.zip(Origin::read(&self.options.directory)?);
-        Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(true)))
+        let source = self.options.kept_node.source();
+        Ok(origins.is_some_and(|(before, now)| {
+            before.has_same_node(&now) == Some(true) || source.is_some_and(|source| before.is_of(source))
+        }))
     }
 
     /// Appends to the search's CSV those `records` that it does not contain yet. Returns all of `records` as

@@ -10,9 +10,7 @@ use super::progress::Measured;
 use super::race::Next;
 use super::{Ending, Tuner};
 use crate::analysis::{Series, Warning};
-use crate::campaign::sweep::{
-    self, CSV_FILE, Event, Existing, Observer, Options, StoredSweep, SweepResult, folder,
-};
+use crate::campaign::sweep::{self, Event, Existing, Observer, Options, SweepResult, folder};
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 

@@ -1,41 +1,68 @@
-//! Builds a program from edited source files, without writing to the user's folders.
+//! What each language needs. A build never writes to the user's folders.
 
-pub(super) mod cargo;
-pub(super) mod go;
+mod cargo;
+mod command;
+mod go;
+mod script;
 
-use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, bail};
 
+pub(super) use self::cargo::Cargo;
+pub(super) use self::command::UserCommand;
+pub(super) use self::go::Go;
+pub(super) use self::script::Script;
+use super::copy::Edited;
+use super::linux::{Needs, Rebuild};
 use super::project::Project;
-use super::{Profile, tree};
+use super::{Profile, cache};
 use crate::options::shell;
 
-#[derive(Debug)]
-pub(super) enum Toolchain {
-    /// The arguments name the package or its files.
-    Go {
-        arguments: Vec<String>,
-    },
-    Cargo {
-        manifest: PathBuf,
-        kind: String,
-    },
-    Script {
-        root: PathBuf,
-        interpreter: Vec<String>,
-        script: PathBuf,
-    },
-    Command {
-        root: PathBuf,
-        command: Option<String>,
-        bin: PathBuf,
-    },
+/// One way from source files to a program. A value describes one node.
+pub(super) trait Toolchain: Debug + Send + Sync {
+    /// Lists the programs among the `files` of `folder`.
+    fn programs(_folder: &Path, _files: &[PathBuf]) -> Vec<PathBuf>
+    where
+        Self: Sized,
+    {
+        Vec::new()
+    }
+
+    /// Recognises an executable of this toolchain; see [`Rebuild::new`].
+    fn rebuild(_executable: &[u8], _path: &Path, _output: &Path, _here: &Path) -> Option<Rebuild>
+    where
+        Self: Sized,
+    {
+        None
+    }
+
+    /// Writes `build.program`. Returns a checksum of what was compiled, if anything was.
+    fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>>;
+
+    /// Says what a build does, if the user will wait for it.
+    fn activity(&self) -> Option<String>;
+
+    /// Returns whether [`Build::in_place`] is honoured.
+    fn works_in_place(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the snapshot has only what the program is built from.
+    fn is_exact(&self) -> bool {
+        false
+    }
+
+    /// Returns what a container needs for the node.
+    fn needs(&self) -> Needs;
+
+    /// Lists the code, and the files around it, whose digest a sweep without `source.toml` has stored.
+    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]>;
 }
 
 /// One build of a project.
@@ -43,85 +70,27 @@ pub(super) struct Build<'a> {
     pub project: &'a Project,
     pub profile: Profile,
     pub cache: &'a Path,
-    /// The content of each source file, as it was when the command began, and with the edits.
-    pub contents: BTreeMap<&'a Path, Vec<u8>>,
-    pub is_edited: bool,
+    pub edited: Edited<'a>,
+    /// Whether the program should run from the user's own files. Nothing is edited then.
+    pub in_place: bool,
     /// The program to write. Its folder belongs to this build.
     pub program: &'a Path,
 }
 
 impl Build<'_> {
-    pub fn run(&self) -> anyhow::Result<()> {
-        let folder = self.program.parent().expect("it is in the cache");
-        let _lock = tree::lock(folder)?;
-        // Another command may be running the program, so it is replaced at once.
-        let (fresh, copy) = (folder.join(".new"), folder.join(".tree"));
-        match &self.project.toolchain {
-            Toolchain::Go { arguments } => go::build(self, arguments, &fresh)?,
-            Toolchain::Cargo { manifest, kind } => cargo::build(self, manifest, kind, &fresh)?,
-            // Stack traces then name the user's own files.
-            Toolchain::Script { interpreter, script, .. }
-                if self.profile == Profile::Debug && !self.is_edited =>
-            {
-                write_launcher(&fresh, "export PYTHONDONTWRITEBYTECODE=1\n", interpreter, script)?;
-            }
-            Toolchain::Script { root, interpreter, script } => {
-                tree::copy(&copy, &self.project.inputs, &self.contents)?;
-                for modules in script
-                    .ancestors()
-                    .map(|above| above.join("node_modules"))
-                    .filter(|modules| modules.is_dir())
-                {
-                    let _ = symlink(&modules, tree::within(&copy, &modules));
-                }
-                // A package that is installed for editing would be imported from the user's folder.
-                let folders =
-                    [root.clone(), root.join("src")].map(|folder| shell::path(&tree::within(&copy, &folder)));
-                let path = format!("export PYTHONPATH=${{PYTHONPATH:+$PYTHONPATH:}}{}\n", folders.join(":"));
-                write_launcher(&fresh, &path, interpreter, &tree::within(&copy, script))?;
-            }
-            Toolchain::Command { root, command, bin } => {
-                tree::copy(&copy, &self.project.inputs, &self.contents)?;
-                if let Some(command) = command {
-                    let mut shell = Command::new("sh");
-                    shell
-                        .args(["-c", &format!("{{ {command}\n}} >&2")])
-                        .current_dir(tree::within(&copy, root));
-                    output(&mut shell, Some(&copy))?;
-                }
-                let built = tree::within(&copy, bin);
-                ensure!(
-                    built.is_file(),
-                    "--bin {} does not exist after the build",
-                    super::shown(bin).display()
-                );
-                let _ = fs::remove_file(&fresh);
-                // The program may load files next to itself.
-                if crate::program::head(&built).is_some_and(|head| head.starts_with(b"#!")) {
-                    write_launcher(&fresh, "", &[], &built)?;
-                } else {
-                    symlink(built, &fresh)?;
-                }
-            }
-        }
-        Ok(fs::rename(fresh, self.program)?)
+    fn copy(&self) -> PathBuf {
+        self.program.with_file_name(cache::COPY)
     }
-}
 
-fn write_launcher(
-    launcher: &Path,
-    prelude: &str,
-    interpreter: &[String],
-    script: &Path,
-) -> anyhow::Result<()> {
-    if let Some(name) = interpreter.first().filter(|name| !name.contains('/')) {
-        ensure!(crate::program::on_path(name).is_some(), "{name} is not on PATH; install it, or give --bin");
+    fn checksum(&self) -> anyhow::Result<Option<u32>> {
+        Ok(Some(crc32fast::hash(&fs::read(self.program)?)))
     }
-    fs::write(
-        launcher,
-        format!("#!/bin/sh\n{prelude}exec {} {} \"$@\"\n", shell::join(interpreter), shell::path(script)),
-    )?;
-    Ok(fs::set_permissions(launcher, fs::Permissions::from_mode(0o755))?)
+
+    /// Writes the program as a shell script that starts `command`.
+    fn write_launcher(&self, prelude: &str, command: &[String]) -> anyhow::Result<()> {
+        fs::write(self.program, format!("#!/bin/sh\n{prelude}exec {} \"$@\"\n", shell::join(command)))?;
+        Ok(fs::set_permissions(self.program, fs::Permissions::from_mode(0o755))?)
+    }
 }
 
 /// Runs a tool, and returns what it prints. An error has its messages, with the user's paths for those in `copy`.

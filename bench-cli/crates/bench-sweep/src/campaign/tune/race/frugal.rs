@@ -180,11 +180,18 @@ impl Race {
         let beyond = |low: usize, high: usize| {
             let (from, to) = (self.value(axis, low), self.value(axis, high));
             let ms = from + self.reach(low, high)? * (to - from);
-            let ms = round_timeout(ms.max(from / MAX_REACH).min(to * MAX_REACH).min(longest_ms as f64), 0.0)
+            // Messages may grow with 1 / timeout, and soon miss their own limit.
+            let loads = self.candidates[low].loads.iter().zip(&self.candidates[high].loads);
+            let shortest = loads
+                .filter(|(near, far)| far < near)
+                .map(|(near, _)| near / TARGET_LOAD)
+                .fold(MAX_REACH.recip(), f64::max);
+            let ms = round_timeout(ms.min(to * MAX_REACH).min(longest_ms as f64), 0.0)
+                .max(round_timeout(from * shortest, from).min(from))
                 .max(1.0);
             let mut point = self.candidates[low].point.clone();
             point[axis] = Value::Duration(Duration::from_millis(ms as u64)).into();
-            let is_beyond = high == last && ms > to || low == first && ms < from;
+            let is_beyond = high == last && ms > to || low == first && ms < from * (1.0 - 3.0 * MIN_GAIN);
             is_beyond.then(|| (self.score_at(low, high, (ms - from) / (to - from)), point))
         };
         let below = line

@@ -240,3 +240,12 @@ fn the_best_so_far_is_no_abandoned_candidate() {
         assert!(race.is_safe(best), "{seed}: {:?}", race.candidates[best].point);
     }
 }
+
+#[test]
+fn no_timeout_is_tried_that_has_too_many_messages() {
+    let (timeout, runs) = follow(120, 1, &|run| {
+        assert!(run.batch_timeout_ms() >= Some(25), "{run:?}");
+        measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01)
+    });
+    assert!(timeout.is_none() && runs <= 4, "{timeout:?} {runs}");
+}

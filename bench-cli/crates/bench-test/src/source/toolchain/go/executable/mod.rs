@@ -5,11 +5,11 @@ mod source;
 
 use std::path::{Path, PathBuf};
 
-use bench_test::options::shell;
+use crate::options::shell;
 use memchr::{memmem, memrchr};
 
 use self::files::Files;
-use super::relative;
+use crate::source::linux::relative;
 
 /// Begins the section that `go version -m` reads.
 const BUILD_INFO: &[u8] = b"\xff Go buildinf:";

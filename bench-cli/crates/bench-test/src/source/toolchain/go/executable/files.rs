@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_test::listing;
+use crate::listing;
 use memchr::{memmem, memrchr};
 
 use super::FILE_LIST;

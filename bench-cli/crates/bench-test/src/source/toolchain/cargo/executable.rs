@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_test::listing;
-use bench_test::options::shell;
+use crate::listing;
+use crate::options::shell;
 use serde_json::Value;
 
-use super::relative;
+use crate::source::linux::relative;
 
 /// How to build a Rust program again for Linux.
 pub(super) struct CargoBuild {

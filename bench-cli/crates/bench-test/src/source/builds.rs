@@ -1,0 +1,137 @@
+//! Builds each configuration's program once, and notices an edit that does not reach it.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::{MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::ensure;
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+
+use super::toolchain::Build;
+use super::{Edit, Profile, Source, Values, cache, tree};
+use crate::errln;
+use crate::options::value::Value;
+use crate::output::terminal;
+use crate::parallel::{cores, in_parallel};
+
+/// The builds of this command.
+#[derive(Debug, Default)]
+pub(super) struct Builds {
+    has_begun: bool,
+    /// The checksum of each compiled program.
+    done: HashMap<PathBuf, Option<u32>>,
+}
+
+impl Source {
+    /// Returns the path of a configuration's program, which exists after [`Source::build`].
+    pub fn program(&self, values: &Values) -> anyhow::Result<PathBuf> {
+        let edits = self.edits(values)?;
+        Ok(self.path(&edits, self.is_tested_in_place(&edits)))
+    }
+
+    /// Stack traces and stalls then name the user's own files.
+    fn is_tested_in_place(&self, edits: &[Edit]) -> bool {
+        self.profile == Profile::Debug && edits.is_empty() && self.project.toolchain.works_in_place()
+    }
+
+    fn path(&self, edits: &[Edit], in_place: bool) -> PathBuf {
+        self.folder.join(cache::digest([format!("{edits:?} {in_place}")])).join(&self.project.name)
+    }
+
+    fn builds(&self) -> MutexGuard<'_, Builds> {
+        self.builds.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Builds the programs of `configurations`, unless this command has done so.
+    pub fn build(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
+        let mut all =
+            configurations.iter().map(|values| self.edits(values)).collect::<anyhow::Result<Vec<_>>>()?;
+        // The source as it is written shows whether the edits arrive.
+        all.extend(self.project.toolchain.activity().map(|_| Vec::new()));
+        let (mut seen, mut checksums) = (HashSet::new(), BTreeSet::new());
+        all.retain(|edits| seen.insert(self.path(edits, false)));
+        let (bar, mut outcome) = (self.progress("building", all.len()), Ok(()));
+        in_parallel(
+            cores().get(),
+            all.iter(),
+            |edits| self.built(edits, self.is_tested_in_place(edits)),
+            |built| {
+                bar.inc(1);
+                outcome = built.map(|program| checksums.extend([self.checksum(&program)]));
+                outcome.is_ok()
+            },
+        );
+        outcome?;
+        let places = self.varied().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        ensure!(all.len() < 2 || checksums.len() > 1 || checksums.contains(&None), "{}", unreached(&places));
+        Ok(())
+    }
+
+    pub(super) fn checksum(&self, program: &Path) -> Option<u32> {
+        *self.builds().done.get(program)?
+    }
+
+    pub(super) fn built(&self, edits: &[Edit], in_place: bool) -> anyhow::Result<PathBuf> {
+        let (program, mut builds) = (self.path(edits, in_place), self.builds());
+        if builds.done.contains_key(&program) {
+            return Ok(program);
+        }
+        if !builds.has_begun {
+            self.project
+                .toolchain
+                .activity()
+                .filter(|_| !self.is_quiet)
+                .iter()
+                .for_each(|what| errln!("building: {what}"));
+            cache::claim(&self.folder)?;
+            builds.has_begun = true;
+        }
+        drop(builds);
+        let edited = self
+            .contents(edits)
+            .filter(|(file, new)| file.bytes != *new)
+            .map(|(file, new)| (&*file.path, new))
+            .collect();
+        // Another command may be running the program, so it is replaced at once.
+        let (_lock, fresh) = (cache::lock(tree::parent(&program))?, program.with_file_name(".new"));
+        let _ = fs::remove_file(&fresh);
+        let (project, cache) = (&self.project, tree::parent(&self.folder));
+        let checksum = project.toolchain.build(&Build {
+            project,
+            profile: self.profile,
+            cache,
+            edited,
+            in_place,
+            program: &fresh,
+        })?;
+        fs::rename(fresh, &program)?;
+        self.builds().done.insert(program.clone(), checksum);
+        Ok(program)
+    }
+
+    /// Shows `steps` on a terminal, until the bar is dropped.
+    pub(super) fn progress(&self, what: &'static str, steps: usize) -> ProgressBar {
+        if self.is_quiet {
+            return ProgressBar::hidden();
+        }
+        let style = ProgressStyle::with_template("{spinner} {msg}: {pos}/{len} ({elapsed})")
+            .expect("the template is well-formed");
+        let bar = terminal::bars().add(
+            ProgressBar::new(steps as u64)
+                .with_style(style)
+                .with_message(what)
+                .with_finish(ProgressFinish::AndClear),
+        );
+        bar.enable_steady_tick(Duration::from_millis(200));
+        bar
+    }
+}
+
+pub(super) fn unreached(places: &str) -> String {
+    format!(
+        "the edit of {places} does not reach the node: the build gives the same program. Name a constant that is in use, or let \
+         --build compile it again, as make -B does"
+    )
+}

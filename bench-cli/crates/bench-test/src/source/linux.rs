@@ -1,0 +1,58 @@
+//! What a node needs in a Linux container, for systems without simulated time.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::Recipe;
+use super::project::{Project, Purpose};
+use super::toolchain::{Cargo, Go, Toolchain as _};
+use super::tree::parent;
+
+/// What a container needs to build or run a node.
+#[derive(Debug, Default, PartialEq)]
+pub struct Needs {
+    /// An image with the compiler, and with the C library of bench-cli's image.
+    pub compiler: Option<&'static str>,
+    /// A program that an image may lack.
+    pub program: Option<String>,
+    /// The folders to mount at their own paths.
+    pub folders: BTreeSet<PathBuf>,
+    /// Further values of `-v`, quoted for a shell. They keep downloads, so that the next build works offline.
+    pub volumes: Vec<String>,
+}
+
+impl Needs {
+    /// Returns what `--source` needs.
+    pub fn of(recipe: Recipe<'_>) -> anyhow::Result<Needs> {
+        let (Project { toolchain, snapshot, .. }, _) = Project::open(recipe, Purpose::default())?;
+        let all: BTreeSet<&Path> = snapshot.files().map(|(file, _)| parent(file)).collect();
+        let outermost =
+            all.iter().filter(|folder| !folder.ancestors().skip(1).any(|above| all.contains(above)));
+        Ok(Needs { folders: outermost.map(|folder| folder.to_path_buf()).collect(), ..toolchain.needs() })
+    }
+}
+
+/// How to build an executable again, for Linux.
+#[derive(Debug, PartialEq)]
+pub struct Rebuild {
+    pub command: String,
+    /// The program that it writes.
+    pub bin: PathBuf,
+    /// What the executable does not record and the user must check, in the imperative.
+    pub checks: Vec<String>,
+    /// Without a compiler in these, the command runs on the host.
+    pub needs: Needs,
+}
+
+impl Rebuild {
+    /// Inspects the `executable` at `path`. `output` is a free name for the new one. The command is for the folder `here`.
+    pub fn new(executable: &[u8], path: &Path, output: &Path, here: &Path) -> Option<Rebuild> {
+        [Go::rebuild, Cargo::rebuild].iter().find_map(|rebuild| rebuild(executable, path, output, here))
+    }
+}
+
+/// Returns `path` as the user would type it in the folder `here`.
+pub fn relative(path: &Path, here: &Path) -> PathBuf {
+    path.strip_prefix(here)
+        .map_or_else(|_| path.to_owned(), |rest| Path::new(".").join(rest).components().collect())
+}

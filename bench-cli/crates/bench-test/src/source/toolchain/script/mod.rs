@@ -1,0 +1,230 @@
+//! A script runs from a copy of its modules and of what they name. The rest of its folders is linked.
+
+mod imports;
+mod start;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+
+use super::{Build, Toolchain};
+use crate::listing;
+use crate::options::shell;
+use crate::source::cache::within;
+use crate::source::copy::Times;
+use crate::source::linux::Needs;
+use crate::source::project::Project;
+use crate::source::references;
+use crate::source::snapshot::Snapshot;
+use crate::source::tokens::{Language, searchable};
+use crate::source::tree::{self, parent, read, stem, surroundings};
+
+#[derive(Debug)]
+pub(in crate::source) struct Script {
+    script: PathBuf,
+    language: Language,
+    interpreter: Vec<String>,
+    /// The arguments that import the script, unless it is run by its path.
+    as_module: Option<Vec<String>>,
+    /// The folders in which modules are looked for.
+    search_path: Vec<PathBuf>,
+}
+
+fn language(file: &Path) -> Option<Language> {
+    let is_bare = || file.extension().is_none() && crate::program::is_executable(file);
+    Language::from_path(file).or_else(|| Language::of(file, &is_bare().then(|| crate::program::head(file))??))
+}
+
+fn is_root(folder: &Path) -> bool {
+    ["pyproject.toml", "package.json", ".git"].iter().any(|name| folder.join(name).exists())
+}
+
+/// Lists the modules at or below `path`. Of a folder that is no project's own, lists only the top.
+fn modules(path: &Path, language: Language) -> Vec<PathBuf> {
+    let below = (!tree::is_shared(path))
+        .then(|| tree::walk(path).ok())
+        .flatten()
+        .unwrap_or_else(|| listing::paths(path));
+    below
+        .into_iter()
+        .chain([path.to_owned()])
+        .filter(|file| Language::from_path(file) == Some(language) && file.is_file())
+        .collect()
+}
+
+fn path_variable(language: Language) -> &'static str {
+    if language == Language::Python { "PYTHONPATH" } else { "NODE_PATH" }
+}
+
+impl Script {
+    pub fn open(script: &Path) -> anyhow::Result<Project> {
+        let language =
+            Language::of(script, read(script).as_bytes()).with_context(|| start::unknown_language(script))?;
+        let interpreter = start::interpreter(script, language)?;
+        let (base, as_module) =
+            if language == Language::Python { start::as_module(script)?.unzip() } else { (None, None) };
+        let folder = parent(script).to_owned();
+        let root = surroundings(&folder).find(|above| is_root(above)).unwrap_or(&folder).to_owned();
+        let variable = std::env::var_os(path_variable(language)).unwrap_or_default();
+        let mut search_path: Vec<PathBuf> =
+            std::env::split_paths(&variable).filter_map(|path| path.canonicalize().ok()).collect();
+        search_path.extend(base);
+        if language == Language::Python {
+            // A package that is installed for editing would be imported from the user's folder.
+            search_path.extend([root.clone(), root.join("src")]);
+        }
+        let this = Script { script: script.to_owned(), language, interpreter, as_module, search_path };
+
+        let (mut snapshot, mut code) = (Snapshot::default(), Vec::new());
+        snapshot.add_manifests(&folder)?;
+        for module in this.imported(&root) {
+            snapshot.add(&module)?;
+            code.extend(module.canonicalize().ok().filter(|file| !code.contains(file)));
+        }
+        // A module that is loaded by a computed name would, through a link, import the user's unedited files.
+        let folders: BTreeSet<&Path> = code.iter().map(|file| parent(file)).collect();
+        for file in folders.iter().filter(|own| !tree::is_shared(own)).flat_map(|own| listing::paths(own)) {
+            if Language::from_path(&file) == Some(language) || file.ends_with("package.json") {
+                snapshot.add(&file)?;
+            }
+        }
+        folders.iter().try_for_each(|own| snapshot.add(&own.join("node_modules")))?;
+        snapshot.add_named(code.clone())?;
+        let outermost = surroundings(&folder).filter(|above| is_root(above)).last().unwrap_or(&folder);
+        for own in folders.into_iter().chain([outermost]) {
+            snapshot.borrow_rest(own);
+            snapshot.roots.insert(own.to_owned());
+        }
+        let name = if ["main", "__main__", "__init__", "index"].contains(&&*stem(script)) {
+            stem(&folder)
+        } else {
+            stem(script)
+        };
+        Ok(Project { name, folder, toolchain: Box::new(this), code, snapshot })
+    }
+
+    /// Lists the script and the user's own modules that it imports, from below `root` or from where its code points.
+    fn imported(&self, root: &Path) -> Vec<PathBuf> {
+        let (mut known, mut searched) = (modules(root, self.language), BTreeSet::new());
+        imports::closure(&self.script, |file| {
+            let (text, words) = (read(file), imports::words(file));
+            let named = references::in_code(file, &searchable(text.as_bytes()), self.language);
+            let above = surroundings(parent(file)).filter(|_| text.contains("sys.path")).map(Path::to_owned);
+            let absolute = text
+                .lines()
+                .filter(|line| line.contains("sys.path"))
+                .flat_map(|line| line.split(['"', '\'']));
+            let bases = self
+                .search_path
+                .iter()
+                .cloned()
+                .chain(above)
+                .chain(absolute.filter(|path| path.starts_with('/')).map(PathBuf::from));
+            let by_name = bases.flat_map(|base| {
+                words
+                    .iter()
+                    .flat_map(move |word| ["", ".py", ".js"].map(|end| base.join(format!("{word}{end}"))))
+            });
+            for place in
+                by_name.chain(named.clone()).filter(|place| place.exists() && searched.insert(place.clone()))
+            {
+                known.extend(modules(&place, self.language).into_iter().filter(|module| {
+                    !module.iter().any(|part| part == "site-packages" || part == "node_modules")
+                }));
+            }
+            // A path says which of two modules with one name is meant.
+            let exact: Vec<PathBuf> = named.into_iter().filter(|path| known.contains(path)).collect();
+            let mut imported = imports::direct(file, &known);
+            imported.retain(|module| {
+                exact.iter().all(|path| path == module || path.file_name() != module.file_name())
+            });
+            [imported, exact, workspace_modules(file, &words, self.language)].concat()
+        })
+    }
+}
+
+/// Lists the modules of the imported packages that npm has linked from the user's workspace.
+fn workspace_modules(file: &Path, words: &BTreeSet<String>, language: Language) -> Vec<PathBuf> {
+    let installed = surroundings(parent(file)).flat_map(|above| listing::paths(&above.join("node_modules")));
+    let packages = installed
+        .flat_map(|path| if stem(&path).starts_with('@') { listing::paths(&path) } else { vec![path] });
+    let own = packages.filter(|path| words.contains(&stem(path))).filter_map(|path| path.canonicalize().ok());
+    own.filter(|path| !path.iter().any(|part| part == "node_modules"))
+        .flat_map(|path| modules(&path, language))
+        .collect()
+}
+
+impl Toolchain for Script {
+    /// Lists the scripts that no other imports, and that handle Maelstrom's messages, themselves or by a module.
+    fn programs(_: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
+        let is_script =
+            |file: &&PathBuf| language(file).is_some_and(Language::is_script) && !stem(file).contains("test");
+        let all: Vec<PathBuf> = files.iter().filter(is_script).cloned().collect();
+        let manifests = files.iter().filter(|file| file.ends_with("pyproject.toml"));
+        let entries: Vec<PathBuf> =
+            manifests.flat_map(|file| start::entry_points(parent(file))).map(|entry| entry.file).collect();
+        let mains = || all.iter().filter(|file| !file.ends_with("__init__.py") || entries.contains(file));
+        let reached = |file: &Path| imports::closure(file, |file| imports::direct(file, &all));
+        let imported: BTreeSet<PathBuf> = mains().flat_map(|file| reached(file).split_off(1)).collect();
+        let is_node = |file: &PathBuf| {
+            let text = read(file);
+            ["init_ok", "msg_id", "import maelstrom", "from maelstrom"].iter().any(|word| text.contains(word))
+        };
+        let nodes = || mains().filter(|file| reached(file).iter().any(is_node));
+        let mut programs: Vec<PathBuf> = nodes().filter(|file| !imported.contains(*file)).cloned().collect();
+        if programs.is_empty() {
+            // In a package, `__init__.py` may import them all.
+            programs.extend(
+                nodes().filter(|file| entries.contains(file) || read(file).contains("__main__")).cloned(),
+            );
+        }
+        // A script without an extension is often an installed copy.
+        let has_sources = programs.iter().any(|file| file.extension().is_some());
+        programs.retain(|file| file.extension().is_some() || !has_sources);
+        programs
+    }
+
+    fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
+        let (copy, name) =
+            (if build.in_place { "/".into() } else { build.copy() }, path_variable(self.language));
+        // Python would write bytecode beside the user's modules.
+        let mut prelude = "export PYTHONDONTWRITEBYTECODE=1\n".to_owned();
+        let mut search = |folder: &Path| prelude += &format!("own=$own{}:\n", shell::path(folder));
+        for folder in &self.search_path {
+            search(&within(&copy, folder));
+        }
+        if !build.in_place {
+            build.project.snapshot.write(&copy, &build.edited, Times::Kept)?;
+            // --node-env may set the variable too.
+            prelude +=
+                &format!("IFS=:; for folder in ${name}; do own=$own{}$folder:; done\n", shell::path(&copy));
+        }
+        let prelude = format!("own=\n{prelude}own=$own${name}; export {name}=\"${{own%:}}\"\n");
+        let arguments =
+            self.as_module.clone().unwrap_or_else(|| vec![within(&copy, &self.script).display().to_string()]);
+        build.write_launcher(&prelude, &[self.interpreter.clone(), arguments].concat()).map(|()| None)
+    }
+
+    fn activity(&self) -> Option<String> {
+        None
+    }
+
+    fn works_in_place(&self) -> bool {
+        true
+    }
+
+    fn needs(&self) -> Needs {
+        Needs { program: self.interpreter[0].rsplit('/').next().map(str::to_owned), ..Needs::default() }
+    }
+
+    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
+        let mut inputs = tree::walk(
+            project.folder.ancestors().take(4).find(|above| is_root(above)).unwrap_or(&project.folder),
+        )?;
+        inputs.retain(|file| file.metadata().is_ok_and(|file| file.len() < 1 << 20));
+        let modules: Vec<PathBuf> =
+            inputs.iter().filter(|file| Language::from_path(file) == Some(self.language)).cloned().collect();
+        Ok([imports::closure(&self.script, |file| imports::direct(file, &modules)), inputs])
+    }
+}
