@@ -94,7 +94,7 @@ fn a_node_that_connects_to_a_server_falls_back_and_the_simulated_engine_refuses_
     let (said, reason) = (stdout(&output), format!("it calls connect to reach 127.0.0.1:{port}"));
     assert!(output.status.success() && said.lines().next().unwrap().contains(&reason), "{said}");
     program(&place.path("node.py"), &format!("#!/usr/bin/env python3\n{connects}\n"));
-    let refused = run(&place, "sweep --dry-run -w echo --engine simulated --bin node.py");
+    let refused = run(&place, "sweep -w echo --engine simulated --bin node.py");
     assert!(!refused.status.success() && stderr(&refused).contains(&reason), "{}", stderr(&refused));
 }
 
@@ -164,8 +164,9 @@ fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
     let Some(place) = place_with_node("compute()") else { return };
     let said = stdout(&run(&place, "doctor --engine simulated -w echo --bin node.py"));
     assert!(said.contains("note  clock: this node runs in real time, since node n1 "), "{said}");
-    let planned = run(&place, "sweep --dry-run -w echo --bin node.py");
-    assert!(stdout(&planned).contains("--real-time"), "{}", stderr(&planned));
+    let swept =
+        run(&place, "sweep -w echo --bin node.py --node-count 2 --time-limit 1s --batch-timeout 1 --runs 1");
+    assert!(stderr(&swept).starts_with("engine: embedded ("), "{}", stderr(&swept));
 }
 
 #[test]

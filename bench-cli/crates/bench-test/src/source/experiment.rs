@@ -192,10 +192,15 @@ impl Source {
             if is_mentioned {
                 return Ok(Vec::new());
             }
-            return Err(match all.iter().zip(changes).find_map(|(constant, change)| Some((constant, change.err()?))) {
-Some((constant, error)) => error.context(format!("no batch timeout was found, and `{}` could not be doubled (--batch-timeout none measures the node as it is)", self.code(constant, None))),
-None => no_timer("doubling none of the node's durations changes its messages or its latency").into(),
-});
+            let failed =
+                all.iter().zip(changes).find_map(|(constant, change)| Some((constant, change.err()?)));
+            let Some((constant, error)) = failed else {
+                bail!(no_timer("doubling none of the node's durations changes its messages or its latency"));
+            };
+            return Err(error.context(format!(
+                "no batch timeout was found, and `{}` could not be doubled (--batch-timeout none measures the node as it is)",
+                self.code(constant, None)
+            )));
         };
         let tied = effects
             .iter()

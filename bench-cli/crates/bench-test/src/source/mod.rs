@@ -101,6 +101,14 @@ pub struct Source {
     is_quiet: bool,
 }
 
+/// A file of the source, before and after its constants are edited.
+#[derive(Debug)]
+pub struct ChangedFile<'a> {
+    pub path: &'a Path,
+    pub old: &'a [u8],
+    pub new: Vec<u8>,
+}
+
 #[derive(Debug)]
 struct File {
     path: PathBuf,
@@ -276,14 +284,11 @@ impl Source {
             .to_owned())
     }
 
-    /// Returns the unified diff that gives the source `values`, for `git apply` in `base`.
-    pub fn patch(&self, values: &Values, base: &Path) -> anyhow::Result<Vec<u8>> {
-        let mut patch = Vec::new();
-        for (file, new) in self.contents(&self.edits(values)?).filter(|(file, new)| file.bytes != *new) {
-            patch.extend(format!("--- a/{0}\n+++ b/{0}\n", relative(&file.path, base).display()).bytes());
-            similar::TextDiff::from_lines(&file.bytes[..], &new[..]).unified_diff().to_writer(&mut patch)?;
-        }
-        Ok(patch)
+    /// Returns each file that changes if the source gets `values`.
+    pub fn changed_files(&self, values: &Values) -> anyhow::Result<Vec<ChangedFile<'_>>> {
+        let edits = self.edits(values)?;
+        let changed = self.contents(&edits).filter(|(file, new)| file.bytes != *new);
+        Ok(changed.map(|(file, new)| ChangedFile { path: &file.path, old: &file.bytes, new }).collect())
     }
 }
 

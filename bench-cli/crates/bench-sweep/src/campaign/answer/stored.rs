@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_test::options::usage::PROGRAM;
-use bench_test::source::{Source, relative};
+use bench_test::source::{ChangedFile, Source, relative};
 
 use super::manifest::{Confirmed, Manifest};
 use super::{PARTITIONS, PATCHES, SEARCH};
@@ -94,9 +94,19 @@ pub(super) fn write_patches<'a>(
         records.map(|record| (patch_file(directory, &record.run), &record.run)).collect();
     let base = source.patch_base()?;
     for (file, run) in files {
-        let patch = source.patch(&run.values(), &base)?;
+        let patch = unified_diff(&source.changed_files(&run.values())?, &base)?;
         let written = fs::create_dir_all(directory.join(PATCHES)).and_then(|()| fs::write(&file, patch));
         written.with_context(|| format!("cannot write {}", file.display()))?;
     }
     Ok(())
+}
+
+/// Formats a patch for `git apply` in the folder `base`.
+fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u8>> {
+    let mut patch = Vec::new();
+    for ChangedFile { path, old, new } in files {
+        patch.extend(format!("--- a/{0}\n+++ b/{0}\n", relative(path, base).display()).bytes());
+        similar::TextDiff::from_lines(*old, &new[..]).unified_diff().to_writer(&mut patch)?;
+    }
+    Ok(patch)
 }
