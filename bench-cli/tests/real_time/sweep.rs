@@ -168,7 +168,7 @@ fn the_first_run_decides_how_many_run_in_parallel() {
             let output = sweep.current_dir(place.path()).output().unwrap();
             let shown = stderr(&output);
             assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
-            let line = shown.lines().find(|line| line.starts_with("the first run took ")).unwrap();
+            let line = shown.lines().find(|line| line.starts_with("a run takes ")).unwrap();
             assert!(line.ends_with(said) || name == "cheap" && line.contains(said), "{line}");
             assert_eq!(line.contains(": 1 at a time"), name == "busy", "{line}");
         }

@@ -326,7 +326,7 @@ impl DescriptionArgs {
         no_effect::of_settings(settings, &runs);
         no_effect::of_environment(spec);
         if self.seed.is_some() && !spec.engine.takes_seed() && spec.grid.sample.is_none() {
-            no_effect::warn("--seed", "on Maelstrom's runs; --engine simulated repeats runs exactly");
+            no_effect::warn("--seed", "on Maelstrom's runs, which never repeat exactly");
         }
     }
 

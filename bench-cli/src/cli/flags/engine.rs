@@ -10,7 +10,7 @@ use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::{Node, SweepSpec};
 use bench_test::flags::shared::ClockArgs;
 use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::options::usage::UsageError;
@@ -138,6 +138,26 @@ impl EngineArgs {
         Ok(reason)
     }
 
+    /// Says which engine would be faster than Maelstrom, if `spec` takes minutes under it.
+    pub(crate) fn faster_than_maelstrom(&self, spec: &SweepSpec) -> Option<String> {
+        const MIN_RUNS: usize = 5;
+        (spec.engine == EngineKind::Maelstrom && spec.run_count() >= MIN_RUNS).then(|| {
+            let (flag, gain) = match spec.node == Node::Bundled || probe::can_simulate().is_ok() {
+                true => ("--engine simulated", "takes seconds for a run"),
+                false => ("--real-time", "has several runs at a time"),
+            };
+            let replaced = self
+                .maelstrom
+                .as_ref()
+                .map(|_| "--maelstrom")
+                .or(self.clock.engine().map(|_| "your --engine"));
+            format!(
+                "faster: {flag}{} {gain}",
+                replaced.map(|own| format!(", in place of {own},")).unwrap_or_default()
+            )
+        })
+    }
+
     /// Returns `--maelstrom` with an absolute path, for a process with another working directory.
     pub(crate) fn maelstrom_args(&self) -> io::Result<Vec<String>> {
         let absolute = self.maelstrom.as_ref().map(std::path::absolute).transpose()?;
@@ -149,6 +169,13 @@ impl EngineArgs {
     pub(crate) fn programs(&self) -> anyhow::Result<Programs> {
         Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.clone()))
     }
+}
+
+/// Returns whether Maelstrom is installed, and can repeat the runs of `spec`, which has another engine.
+pub(crate) fn can_confirm_under_maelstrom(spec: &SweepSpec) -> bool {
+    let on_engine = |engine| Some(SweepSpec { engine, ..spec.clone() });
+    spec.engine != EngineKind::Maelstrom
+        && auto(on_engine).is_ok_and(|(engine, _)| engine == EngineKind::Maelstrom)
 }
 
 /// Picks the first engine that is available and supports the sweep, in the order Maelstrom, simulated,

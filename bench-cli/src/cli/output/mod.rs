@@ -16,13 +16,15 @@ use bench_report::{Sweep, advice, brief, summary};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::{Limits, SweepSpec};
+use bench_test::options::shell;
 use bench_test::output::{terminal, wrap};
 use bench_test::{out, outln};
 
 use self::files::Written;
 use self::files::{Outputs, write_all};
 use super::flags::display::{Extent, FormatArgs};
+use super::flags::engine::can_confirm_under_maelstrom;
 use super::flags::limits;
 use super::flags::limits::LimitArgs;
 use super::signals;
@@ -112,6 +114,17 @@ pub(crate) fn print_advice(
     let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
     let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
+    let has_answer = conclusions.scenarios().len() == 1
+        && conclusions.decisions().any(|(_, one)| one.recommendation().is_some());
+    if has_answer && spec.is_some_and(can_confirm_under_maelstrom) {
+        let limits: String = Limits::flags(conclusions.limits())
+            .iter()
+            .map(|(name, value)| format!(" --{name} {value}"))
+            .collect();
+        let command =
+            format!("bench-cli confirm {} --engine maelstrom --runs 3{limits}", shell::quote(&folder));
+        outln!("to confirm it under Maelstrom: {}", invocation::as_typed(&command, start.as_deref()));
+    }
     if extent == Extent::Brief {
         if let Some(command) = advice::next_command(conclusions, described) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));

@@ -1,6 +1,6 @@
 //! The progress of a sweep: bars on a terminal, plain lines elsewhere.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
 use std::time::Duration;
 
@@ -31,8 +31,12 @@ pub struct Screen {
     runs: BTreeMap<usize, ProgressBar>,
     /// How many runs execute in parallel.
     jobs: usize,
-    /// The total duration of the finished runs.
+    /// The time for which the finished runs have held up others.
     spent: Duration,
+    /// The finished runs, some of which may be repeated.
+    finished: BTreeSet<usize>,
+    /// For each run that the next has overlapped, when that began.
+    overlapped: BTreeMap<usize, Duration>,
     /// Whether to withhold time estimates until a run has finished.
     needs_measurement: bool,
     /// Whether the runs follow a grid, whose plan has been announced.
@@ -51,6 +55,8 @@ impl Screen {
             runs,
             jobs: 1,
             spent: Duration::ZERO,
+            finished: BTreeSet::new(),
+            overlapped: BTreeMap::new(),
             needs_measurement: false,
             follows_grid: false,
         }
@@ -113,6 +119,7 @@ impl Screen {
         }
         self.jobs = plan.jobs.now.unwrap_or(plan.jobs.most).get();
         self.spent = Duration::ZERO;
+        self.finished.clear();
         let left = self.estimate(plan).map(|left| format!(", about {left} left")).unwrap_or_default();
         self.sweep = ProgressBar::hidden().with_style(sweep_style()).with_message(left);
         self.sweep.set_length(plan.runs as u64);
@@ -147,6 +154,10 @@ impl Screen {
 
     /// Adds a progress bar for a run.
     pub(crate) fn started(&mut self, index: usize, name: &str) {
+        self.sweep.inc_length(self.finished.remove(&index).into());
+        if self.runs.len() - self.overlapped.len() >= self.jobs {
+            self.overlapped = self.runs.iter().map(|(index, bar)| (*index, bar.elapsed())).collect();
+        }
         let mut bar = ProgressBar::hidden().with_style(run_style()).with_prefix(name.to_owned());
         if self.has_bars() {
             bar = terminal::bars().insert_before(&self.sweep, bar);
@@ -159,6 +170,7 @@ impl Screen {
     /// Removes and returns a run's progress bar.
     fn remove(&mut self, index: usize) -> Option<ProgressBar> {
         let bar = self.runs.remove(&index)?;
+        self.overlapped.remove(&index);
         bar.finish_and_clear();
         terminal::bars().remove(&bar);
         Some(bar)
@@ -166,11 +178,12 @@ impl Screen {
 
     /// Prints a finished run's result, and updates the time estimate and the live report.
     pub(crate) fn completed(&mut self, index: usize, record: &RunRecord) {
+        self.spent += self.overlapped.get(&index).copied().unwrap_or(record.measured.duration);
+        self.finished.insert(index);
         let name = self.remove(index).map(|bar| bar.prefix()).unwrap_or_default();
         self.sweep.inc(1);
         let (done, all) = (self.sweep.position(), self.sweep.length().unwrap_or_default());
         let seconds = record.measured.duration.as_secs_f64();
-        self.spent += record.measured.duration;
         self.needs_measurement = false;
         let running: Vec<Duration> = self.runs.values().map(ProgressBar::elapsed).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
@@ -217,16 +230,16 @@ impl Observer for Screen {
             }
             Event::Paced(jobs, why) => {
                 self.jobs = jobs.get();
-                if self.sweep.length() > Some(1) && self.ticker.is_none() {
-                    self.note(&match why {
-                        Pace::Cost(cores) => format!(
-                            "the first run took {cores:.2} cores: {jobs} at a time from now on; --jobs sets another number"
-                        ),
-                        Pace::Repeated(runs) => format!(
-                            "this machine was too busy: {} repeated, {jobs} at a time",
-                            if runs == 1 { "1 run is".to_owned() } else { format!("{runs} runs are") }
-                        ),
-                    });
+                let note = match why {
+                    Pace::Cost(cores) => format!(
+                        "a run takes {cores:.2} cores: {jobs} at a time from now on; --jobs sets another number"
+                    ),
+                    Pace::Repeated(_) => format!(
+                        "this machine was too busy: {jobs} at a time and no overlap from now on; late runs are repeated"
+                    ),
+                };
+                if self.sweep.length() > Some(1) {
+                    self.on(Event::Noted(&note))?;
                 }
             }
             Event::Completed(index, record) => self.completed(index, record),

@@ -4,11 +4,12 @@ use std::process::ExitCode;
 
 use bench_harness::plural::count;
 use bench_sweep::campaign::sweep;
-use bench_sweep::campaign::sweep::{Existing, Options, StoredSweep};
+use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
 use bench_sweep::engine::{Backend, Engine};
 use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::config::ensure_valid_settings;
 use bench_test::options::engine::ClockKind;
+use bench_test::parallel::cores;
 use bench_test::{errln, outln};
 
 use super::local::LocalSweep;
@@ -59,7 +60,9 @@ fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -
     } else {
         sweep::measured_duration(&engine, &runs, &records)
     };
-    let duration = jobs.duration(all, each);
+    // Until a run has been measured, assume that a core takes two.
+    let most = jobs.now.unwrap_or(jobs.most.min(cores().saturating_add(cores().get())));
+    let duration = Jobs { most, ..jobs }.duration(all, options.interval(&engine, &runs, each));
     if let Some(warning) = sweep::disk_warning(&runs, options) {
         errln!("{warning}");
     }

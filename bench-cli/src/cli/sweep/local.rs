@@ -75,6 +75,13 @@ impl LocalSweep {
     pub fn announce(&self, args: &SweepArgs) -> Screen {
         let screen = Screen::new(args.runs.detail());
         screen.note(&format!("engine: {} ({})", self.spec.engine, self.engine_reason));
+        if self.options.shard.is_none() && folder::engine_in(&self.options.directory).is_none() {
+            args.description
+                .engine
+                .faster_than_maelstrom(&self.spec)
+                .iter()
+                .for_each(|note| screen.note(note));
+        }
         if let Some(sampled) = self.spec.sampled() {
             screen.note(&format!("sample: {sampled}"));
         }

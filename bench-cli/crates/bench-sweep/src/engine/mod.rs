@@ -14,6 +14,8 @@ use std::ffi::OsString;
 use std::future::Future;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bench_harness::named;
@@ -232,12 +234,18 @@ named!(Phase, "phase",
 pub struct Progress {
     run: usize,
     sender: mpsc::UnboundedSender<(usize, Phase)>,
+    gives_way: Arc<AtomicBool>,
 }
 
 impl Progress {
     /// Creates a reporter that tags each phase with the index `run`.
     pub fn new(run: usize, sender: mpsc::UnboundedSender<(usize, Phase)>) -> Progress {
-        Progress { run, sender }
+        Progress { run, sender, gives_way: Arc::default() }
+    }
+
+    /// Tells the engine that the next run has started, which this run's analysis should not delay.
+    pub(crate) fn give_way(&self) {
+        self.gives_way.store(true, Ordering::Relaxed);
     }
 
     /// Reports that the run has entered `phase`.

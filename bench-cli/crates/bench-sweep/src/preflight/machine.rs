@@ -83,7 +83,10 @@ fn assess_timers(median: Duration) -> Finding {
         return Finding::fine("timers", text);
     }
     let text = format!("{text}; measured latencies include that delay");
-    let remedy = "stop other programs on this machine, or use --engine simulated";
+    let remedy = match bench_test::runner::probe::can_simulate() {
+        Ok(()) => "stop other programs on this machine, or use --engine simulated",
+        Err(_) => "stop other programs on this machine",
+    };
     Finding { severity: Severity::Note, ..Finding::fault("timers", text, remedy) }
 }
 

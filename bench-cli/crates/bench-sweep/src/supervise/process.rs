@@ -22,7 +22,7 @@ const GRACE: Duration = Duration::from_secs(5);
 /// How often to check whether a group has ended after SIGTERM.
 const POLL: Duration = Duration::from_millis(20);
 /// How often [`supervise`] calls `on_tick`.
-const TICK: Duration = Duration::from_millis(200);
+pub(crate) const TICK: Duration = Duration::from_millis(200);
 
 /// How a supervised process ended.
 #[derive(Debug)]
@@ -50,14 +50,15 @@ pub async fn supervise(
         on_tick();
         false
     };
-    supervise_until(command, deadline, stop, |_| is_hung()).await
+    supervise_until(command, deadline, stop, TICK, |_| is_hung()).await
 }
 
-/// Like [`supervise`], but the process also times out once `is_hung` returns true at a tick.
+/// Like [`supervise`], but the process also times out once `is_hung` returns true, which is called once per `tick`.
 pub(crate) async fn supervise_until(
     mut command: Command,
     deadline: Duration,
     mut stop: StopSignal,
+    tick: Duration,
     mut is_hung: impl FnMut(u32) -> bool + Send,
 ) -> io::Result<Exit> {
     capabilities::drop_sys_time()?;
@@ -65,7 +66,7 @@ pub(crate) async fn supervise_until(
     // Dropping `group` kills the group on every exit path, including a panic.
     let leader = child.id().expect("nobody has waited for it");
     let group = ProcessGroup::led_by(leader);
-    let mut ticks = interval(TICK);
+    let mut ticks = interval(tick);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let deadline = sleep(deadline);
     tokio::pin!(deadline);
@@ -86,10 +87,10 @@ pub(crate) async fn supervise_until(
     Ok(Exit::TimedOut)
 }
 
-/// Gives the group of `leader` the lowest priority.
+/// Gives the group of `leader` a tenth of the usual share of a busy core. With less, it would starve.
 pub(crate) fn deprioritise(leader: u32) {
     if let Some(group) = i32::try_from(leader).ok().and_then(rustix::process::Pid::from_raw) {
-        let _ = rustix::process::setpriority_pgrp(Some(group), 19);
+        let _ = rustix::process::setpriority_pgrp(Some(group), 10);
     }
 }
 

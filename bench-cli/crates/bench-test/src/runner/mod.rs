@@ -24,6 +24,8 @@ mod driver;
 mod examined;
 mod files;
 pub mod flood;
+#[doc(hidden)]
+pub mod hold;
 pub mod lateness;
 mod measurements;
 pub mod message_storm;

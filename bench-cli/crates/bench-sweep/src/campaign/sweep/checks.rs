@@ -77,7 +77,11 @@ pub(super) async fn check(
     let is_traced = spec.backend() == Backend::Runner(ClockKind::Simulated);
     if !is_traced && runs.iter().any(|run| run.settings.nemesis.faults.has_power_loss()) {
         let problem = "power loss needs a program in simulated time".to_owned();
-        findings.push(Finding::fault("--nemesis power", problem, "--engine simulated --bin YOUR_NODE"));
+        findings.push(Finding::fault(
+            "--nemesis power",
+            problem,
+            "on Linux, --engine simulated --bin YOUR_NODE",
+        ));
     }
     if spec.backend() == Backend::Maelstrom {
         let launcher = options.programs.maelstrom()?;

@@ -18,6 +18,7 @@ mod scheduler;
 mod space;
 mod stopping;
 
+use std::collections::HashSet;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -332,7 +333,7 @@ impl Prepared {
             runs: runs.len(),
             done,
             jobs,
-            expected: measured_duration(&engine, &runs, &self.records),
+            expected: options.interval(&engine, &runs, measured_duration(&engine, &runs, &self.records)),
             replaced: options.existing == Existing::Replace,
         }))?;
         let list = list_jobs(&spec, runs, options)?;
@@ -351,18 +352,19 @@ impl Prepared {
             records: self.records,
             rule: may_stop.then(|| StoppingRule::new(&spec, options)),
             futility: None,
+            saved: HashSet::new(),
             observer,
         };
         let Options { deadline, latest_start, .. } = *options;
-        let overlaps = spec.backend() == Backend::Maelstrom && options.jobs.is_none();
-        let schedule = Schedule { jobs, start_cost, deadline, latest_start, overlaps };
+        let schedule =
+            Schedule { pacing: options.pacing(&engine, &spec.node), start_cost, deadline, latest_start };
         let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
         recorder.observer.on(Event::Ended)?;
         let Recorder { records, futility, .. } = recorder;
         self.csv.sync()?;
-        let jobs = ended?;
+        let pacing = ended?;
         if spec.backend().clock() == ClockKind::Real {
-            options.measured_jobs.set(jobs);
+            options.measured_jobs.set(pacing);
         }
         let stopped = options.stop.current() != Stop::No;
         let end = if stopped { End::Interrupted } else { futility.map_or(End::Finished, End::Futile) };

@@ -11,7 +11,7 @@ use bench_test::options::engine::ClockKind;
 use bench_test::options::start_date::StartDate;
 
 use super::kept_node::KeptNode;
-use super::scheduler::Jobs;
+use super::scheduler::{Jobs, Pacing};
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
 use crate::record::Status;
@@ -84,15 +84,15 @@ pub struct Options {
 /// The number of parallel runs that the machine can sustain, once it has been measured. Clones share their
 /// state, so that the many sweeps of one `tune` search need to measure it only once.
 #[derive(Clone, Debug, Default)]
-pub struct MeasuredJobs(Arc<Mutex<Option<Jobs>>>);
+pub struct MeasuredJobs(Arc<Mutex<Option<Pacing>>>);
 
 impl MeasuredJobs {
-    pub(crate) fn get(&self) -> Option<Jobs> {
+    pub(crate) fn get(&self) -> Option<Pacing> {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn set(&self, jobs: Jobs) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(jobs);
+    pub(super) fn set(&self, pacing: Pacing) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(pacing);
     }
 }
 
@@ -139,13 +139,35 @@ impl Options {
     /// Returns how many runs to execute in parallel. For a user's node on the embedded engine, the number is
     /// undecided until the first run has measured the node's CPU usage.
     pub fn jobs_of(&self, engine: &Engine, node: &Node) -> Jobs {
+        self.pacing(engine, node).jobs
+    }
+
+    /// Returns how long each of `runs` holds up the next, if it takes `each`.
+    #[doc(hidden)]
+    pub fn interval(&self, engine: &Engine, runs: &[RunSpec], each: Duration) -> Duration {
+        let lingers = |run: &&RunSpec| {
+            runs.len() > 1
+                && run.settings.nemesis.faults.is_empty()
+                && run.settings.workload.has_last_operations()
+        };
+        runs.first()
+            .filter(lingers)
+            .map_or(each, |run| self.pacing(engine, &run.node).interval(each, run.settings.recovery))
+    }
+
+    pub(super) fn pacing(&self, engine: &Engine, node: &Node) -> Pacing {
         let backend = Backend::new(engine.kind(), node);
         let measured = self.measured_jobs.get().filter(|_| backend.clock() == ClockKind::Real);
         measured.unwrap_or_else(|| {
             let most = self.jobs.unwrap_or_else(|| engine.default_jobs());
             let is_known =
                 self.jobs.is_some() || backend != Backend::Runner(ClockKind::Real) || *node == Node::Bundled;
-            Jobs { most, now: is_known.then_some(most) }
+            let mut pacing = Pacing::new(Jobs { most, now: is_known.then_some(most) });
+            pacing.overlaps = backend == Backend::Maelstrom && self.jobs.is_none();
+            // A JVM takes too long to start for several to form a wave.
+            pacing.has_waves = pacing.overlaps || backend == Backend::Runner(ClockKind::Real);
+            pacing.excuses_failures = pacing.has_waves && self.jobs.is_none();
+            pacing
         })
     }
 }

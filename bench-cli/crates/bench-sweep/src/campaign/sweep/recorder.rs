@@ -1,5 +1,6 @@
 //! Saves the record of each run as soon as the run ends.
 
+use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 
@@ -30,6 +31,8 @@ pub(super) struct Recorder<'a, O> {
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
     pub unsized_runs: usize,
     pub records: Vec<RunRecord>,
+    /// The indices of the runs that this recorder has saved.
+    pub saved: HashSet<usize>,
     pub rule: Option<StoppingRule<'a>>,
     /// Why `rule` has stopped the sweep.
     pub futility: Option<Futility>,
@@ -84,15 +87,16 @@ impl<O: Observer> Events for Recorder<'_, O> {
         if let Some(file) = &mut self.latencies {
             file.append(std::slice::from_ref(&record))?;
         }
-        if self.tried[index] == 0 {
+        let is_repeated = !self.saved.insert(index);
+        let replaces = is_repeated || self.tried[index] > 0;
+        if !replaces {
             self.csv.append(&record)?;
         } else {
-            // This is a retry: replace the record of the earlier failure.
             let identity = record.run.identity();
             self.records.retain(|other| other.run.identity() != identity);
         }
         self.records.push(record);
-        if self.tried[index] > 0 {
+        if replaces {
             self.csv.rewrite(&self.records)?;
         }
         if !kept {
@@ -101,7 +105,9 @@ impl<O: Observer> Events for Recorder<'_, O> {
         }
         let record = self.records.last().expect("it was just added");
         self.observer.on(Event::Completed(index, record))?;
-        if let Some(rule) = &mut self.rule {
+        // The rule has counted a failure that is repeated. Only a run that passes alone undoes its verdict.
+        let is_news = if is_repeated { record.is_ok() } else { self.futility.is_none() };
+        if let Some(rule) = self.rule.as_mut().filter(|_| is_news) {
             self.futility = rule.check(&self.records, completed.finished.outcome.cause(), self.observer)?;
         }
         Ok(())

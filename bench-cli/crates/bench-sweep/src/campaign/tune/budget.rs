@@ -75,7 +75,8 @@ impl Tuner<'_> {
                 let measured: Duration = spent().filter_map(|record| record.duration()).sum();
                 let each = measured.checked_div(spent().count() as u32).unwrap_or(self.outlook.each);
                 let jobs = self.options.measured_jobs.get();
-                let jobs = jobs.and_then(|jobs| jobs.now).map_or(self.outlook.jobs, NonZeroUsize::get);
+                let jobs =
+                    jobs.and_then(|pacing| pacing.jobs.now).map_or(self.outlook.jobs, NonZeroUsize::get);
                 let kept = each.saturating_mul(kept.div_ceil(jobs) as u32).min(time / 2);
                 let left = ends.saturating_duration_since(Instant::now()).saturating_sub(kept);
                 self.options.latest_start = Some(Instant::now() + left.saturating_sub(each));

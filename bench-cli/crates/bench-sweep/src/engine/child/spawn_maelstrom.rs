@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use bench_harness::settings::{Fault, NodeCommand, Settings};
@@ -27,7 +28,7 @@ use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
 use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
-use crate::supervise::process::{Exit, deprioritise, supervise_until};
+use crate::supervise::process::{Exit, TICK, deprioritise, supervise_until};
 
 impl Engine {
     /// Builds the child's command, and creates its log file and data folder.
@@ -111,14 +112,17 @@ impl Engine {
         let is_hung = |leader| {
             if let Some(phase) = phases.poll() {
                 // Maelstrom's checkers use all cores, while the next run may already be measuring.
-                if phase == Phase::Checking && self.backend(&request.run) == Backend::Maelstrom {
+                if phase == Phase::Checking && progress.gives_way.load(Ordering::Relaxed) {
                     deprioritise(leader);
                 }
                 progress.enter(phase);
             }
             max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)
         };
-        let ended = supervise_until(command, request.deadline, stop, is_hung).await;
+        // In real time, the next run of a wave waits for this one's set-up.
+        let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
+        let tick = if is_real { TICK / 10 } else { TICK };
+        let ended = supervise_until(command, request.deadline, stop, tick, is_hung).await;
         orphans::end_run(&request.directory);
         let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
         let fallback = files.fallback();

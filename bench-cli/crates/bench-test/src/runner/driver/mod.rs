@@ -37,6 +37,7 @@ use super::attempt::Testbed;
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::flood::FloodGuard;
+use super::hold;
 use super::lateness::Lateness;
 use super::message_storm;
 use super::nodes::Nodes;
@@ -299,6 +300,11 @@ impl<'a> Driver<'a> {
             if begins {
                 set_up = Some(now.saturating_since(start));
                 self.arm_all()?;
+                self.log.line(OPERATIONS_BEGIN)?;
+                if let Clock::Real(begin) = &mut self.clock {
+                    // The run's clock stands still meanwhile.
+                    *begin += hold::wait(&self.spec.directory, &self.spec.settings);
+                }
             }
             self.apply_process_actions()?;
             self.apply_clock_changes()?;
@@ -308,7 +314,6 @@ impl<'a> Driver<'a> {
                 RunPhase::Failed(error) => return Err(self.set_up_error(error.clone())),
                 phase if should_stop(phase) => return Ok(set_up.unwrap_or_default()),
                 RunPhase::Done => break,
-                RunPhase::Main if begins => OPERATIONS_BEGIN,
                 RunPhase::Recovery(_) => RECOVERY_BEGINS,
                 RunPhase::Final { .. } => "Clients perform their last operations, for up to 10 s",
                 _ => announced,

@@ -6,7 +6,7 @@ use std::time::Duration;
 /// The reason why the number of parallel runs changed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Pace {
-    /// The CPU usage of the first run has been measured. The value is the number of cores that it used.
+    /// The CPU usage of the runs so far has been measured. The value is the number of cores that one uses.
     Cost(f64),
     /// Some runs are being repeated, because parallel runs may have disturbed them. The value is their count.
     Repeated(usize),
@@ -38,7 +38,7 @@ impl Jobs {
 
 /// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
 /// cores are busy.
-const MAX_CPU_SHARE: f64 = 0.5;
+const MAX_CPU_SHARE: f64 = 2.0 / 3.0;
 
 /// Returns how many runs fit on `available` cores if each run uses `cores`, clamped to `1..=most`.
 pub(super) fn affordable(cores: f64, available: f64, most: NonZeroUsize) -> NonZeroUsize {

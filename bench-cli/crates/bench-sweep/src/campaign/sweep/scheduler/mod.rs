@@ -4,9 +4,9 @@
 //! results.
 
 mod jobs;
+mod pacing;
 
 use std::collections::{HashMap, VecDeque};
-use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,11 +15,13 @@ use std::{fs, io};
 use anyhow::{Context as _, bail};
 use bench_harness::settings::{Faults, NodeCommand, Settings};
 use bench_test::parallel::cores;
+use bench_test::runner::hold;
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
 
-use self::jobs::affordable;
 pub use self::jobs::{Jobs, Pace};
+pub(crate) use self::pacing::Pacing;
+use self::pacing::{Active, Symptom};
 use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
@@ -30,7 +32,7 @@ use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
 
 /// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node
-/// is a result, and is never retried. A run that parallel runs may have disturbed gets two attempts.
+/// is a result. A run that others may have disturbed gets two attempts.
 const MAX_ATTEMPTS: u32 = 3;
 
 /// The result and timing of a finished run.
@@ -73,7 +75,7 @@ pub(super) trait Events {
     /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
     fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool;
 
-    /// Handles a finished run. No new run starts until this returns.
+    /// Handles a finished run, which may replace an earlier attempt. No new run starts until this returns.
     ///
     /// # Errors
     /// If the result cannot be saved. This aborts the sweep.
@@ -88,20 +90,17 @@ pub(super) trait Events {
 /// The parallelism and time limits for executing runs.
 #[derive(Clone, Debug)]
 pub(super) struct Schedule {
-    /// How many runs execute in parallel at first.
-    pub jobs: Jobs,
+    /// The pace at first.
+    pub pacing: Pacing,
     /// The CPU time needed to start one node, which is subtracted from the measured cost of a run.
     pub start_cost: Duration,
     /// The time after which a run is killed; `None` to derive it from the run's settings.
     pub deadline: Option<Duration>,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
-    /// Whether the next run starts while one waits for its final reads.
-    pub overlaps: bool,
 }
 
-/// Executes `jobs` in order, until all have ended or `stop` is signalled. Retries are deferred to a later
-/// pass, with a quarter of the parallelism. Returns the number of parallel runs chosen in the first pass.
+/// Executes `jobs` in order, until all have ended or `stop` is signalled. Returns the pace at the end.
 ///
 /// # Errors
 /// If a run's directory cannot be created, or its result cannot be saved. Active runs are then killed.
@@ -111,7 +110,7 @@ pub(super) async fn execute<E: Execute>(
     schedule: &Schedule,
     stop: StopSignal,
     events: &mut impl Events,
-) -> anyhow::Result<Jobs> {
+) -> anyhow::Result<Pacing> {
     let (sender, mut phases) = mpsc::unbounded_channel();
     let mut scheduler = Scheduler {
         engine: engine.clone(),
@@ -120,33 +119,33 @@ pub(super) async fn execute<E: Execute>(
         phases: sender,
         tasks: JoinSet::new(),
         running: HashMap::new(),
-        jobs: schedule.jobs,
-        pass: 0,
-        queue: (0..jobs.len()).collect(),
-        again: VecDeque::new(),
+        pacing: schedule.pacing,
+        wave: (0, 0),
+        slowed_after: None,
+        cores: cores().get(),
+        queue: (0..jobs.len()).map(|index| (index, None)).collect(),
         attempts: vec![0; jobs.len()],
         cpu_before: children_cpu(),
     };
     loop {
-        if events.is_futile() {
+        if events.is_futile() && !scheduler.doubts_a_failure() {
             scheduler.tasks.shutdown().await;
             scheduler.running.values().try_for_each(|run| events.on(Event::Abandoned(run.index)))?;
-            return Ok(scheduler.jobs);
+            return Ok(scheduler.pacing);
         }
-        while scheduler.has_room() {
-            let Some(index) = scheduler.queue.pop_front() else { break };
-            scheduler.start(index, &jobs[index], events)?;
+        while let Some((index, repeats)) = scheduler.admit() {
+            scheduler.start(index, repeats, &jobs[index], events)?;
         }
+        scheduler.release();
         tokio::select! {
             biased;
             Some((index, phase)) = phases.recv() => {
-                scheduler.entered(index, phase, &jobs[index]);
+                scheduler.running.values_mut().filter(|run| run.index == index).for_each(|run| run.active.phase = phase);
                 events.on(Event::Entered(index, phase))?;
             }
             ended = scheduler.tasks.join_next_with_id() => match ended {
                 Some(ended) => scheduler.ended(ended, jobs, events)?,
-                None if scheduler.again.is_empty() || !scheduler.has_room() => return Ok(scheduler.jobs),
-                None => scheduler.start_next_pass(events)?,
+                None => return Ok(scheduler.pacing),
             }
         }
     }
@@ -160,72 +159,88 @@ struct Scheduler<'a, E> {
     phases: mpsc::UnboundedSender<(usize, Phase)>,
     tasks: JoinSet<Result<EngineResult, Interrupted>>,
     running: HashMap<Id, Started>,
-    jobs: Jobs,
-    /// The number of the current pass: 0 for first attempts, and higher for retries.
-    pass: u32,
-    queue: VecDeque<usize>,
-    /// Runs to repeat in the next pass.
-    again: VecDeque<usize>,
+    cores: usize,
+    pacing: Pacing,
+    /// The number of the latest wave, and of the runs that it has started.
+    wave: (usize, usize),
+    /// The latest wave before the pace was last lowered. Its runs say nothing about the new pace.
+    slowed_after: Option<usize>,
+    /// Each run, with its symptom if it has a result already.
+    queue: VecDeque<(usize, Option<Symptom>)>,
     /// How often each run was started.
     attempts: Vec<u32>,
-    /// The total CPU time of child processes so far, sampled before the run whose CPU usage is measured.
+    /// The total CPU time of child processes when the last run ended.
     cpu_before: Duration,
 }
 
 impl<E: Execute> Scheduler<'_, E> {
-    /// Returns the current limit on parallel runs. Each retry pass divides the limit by four.
-    fn limit(&self) -> NonZeroUsize {
-        let jobs = self.jobs.now.map_or(1, NonZeroUsize::get);
-        NonZeroUsize::new(jobs >> (2 * self.pass)).unwrap_or(NonZeroUsize::MIN)
+    /// Returns whether a failed run is yet to be tried alone.
+    fn doubts_a_failure(&self) -> bool {
+        let next = self.queue.front().map(|(_, repeats)| *repeats);
+        self.running
+            .values()
+            .map(|run| run.repeats)
+            .chain(next)
+            .any(|repeats| repeats == Some(Symptom::Failed))
     }
 
-    fn has_room(&self) -> bool {
-        // Only one run may linger, which bounds the memory.
-        let lingering = usize::from(self.running.values().any(|run| run.is_lingering));
-        self.tasks.len() < self.limit().get() + lingering
-            && self.running.values().filter(|run| !run.is_lingering).count() < self.limit().get()
-            && self.stop.current() == Stop::No
+    /// Takes the next run from the queue, if it may start now.
+    fn admit(&mut self) -> Option<(usize, Option<Symptom>)> {
+        let is_open = self.stop.current() == Stop::No
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
+            && (self.running.is_empty() || !self.doubts_a_failure());
+        let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
+        let wave = self.pacing.admit(&active, self.wave, self.cores).filter(|_| is_open)?;
+        let next = self.queue.pop_front()?;
+        self.wave = (wave, if wave == self.wave.0 { self.wave.1 + 1 } else { 1 });
+        Some(next)
     }
 
-    /// Lets the next run start once a run has invoked its last operation. After faults, the nodes still have work to do.
-    fn entered(&mut self, index: usize, phase: Phase, job: &Job) {
-        let is_over = matches!(phase, Phase::Recovery | Phase::Checking)
-            && job.run.settings.nemesis.faults == Faults::default();
-        for run in self.running.values_mut().filter(|run| run.index == index) {
-            run.is_lingering = is_over && self.schedule.overlaps && self.pass == 0;
+    /// Lets the runs of a wave begin, once all of them are set up.
+    fn release(&mut self) {
+        if self.running.values().all(|run| run.active.phase != Phase::Starting) {
+            self.running.values_mut().for_each(|run| run.hold = None);
         }
     }
 
-    /// Starts a new pass over the runs that need repeating.
-    fn start_next_pass(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
-        self.queue = std::mem::take(&mut self.again);
-        let before = self.limit();
-        self.pass += 1;
-        if self.limit() < before {
-            events.on(Event::Paced(self.limit(), Pace::Repeated(self.queue.len())))
-        } else {
-            Ok(())
+    fn start(
+        &mut self,
+        index: usize,
+        repeats: Option<Symptom>,
+        job: &Job,
+        events: &mut impl Events,
+    ) -> anyhow::Result<()> {
+        if repeats == Some(Symptom::Failed) {
+            // If the failure is a rare bug, its files are all that shows it.
+            let _ = fs::rename(&job.directory, first_attempt(job));
         }
-    }
-
-    fn start(&mut self, index: usize, job: &Job, events: &mut impl Events) -> anyhow::Result<()> {
         let node = events.node(index, job)?;
         let request = prepare(job, node, self.schedule, self.engine.as_ref())?;
+        let is_held = self.pacing.has_waves && self.pacing.size().get() > 1;
+        let hold = is_held.then(|| Hold::new(&job.directory)).transpose()?;
         log::info!("run {} starts", job.name);
         self.attempts[index] += 1;
         events.on(Event::Started(index, &job.name))?;
         let (engine, stop) = (self.engine.clone(), self.stop.clone());
         let progress = Progress::new(index, self.phases.clone());
-        let task = self.tasks.spawn(async move { engine.run(request, progress, stop).await });
-        self.running.values_mut().for_each(|run| run.has_overlapped |= run.is_lingering);
-        let has_overlapped = self.running.values().any(|run| run.is_lingering);
+        let own = progress.clone();
+        let task = self.tasks.spawn(async move { engine.run(request, own, stop).await });
+        for other in self.running.values_mut() {
+            other.had_company = true;
+            if self.pacing.overlaps && other.active.wave < self.wave.0 {
+                other.progress.give_way();
+            }
+        }
+        let has_faults = job.run.settings.nemesis.faults != Faults::default();
         let started = Started {
             index,
             at: jiff::Timestamp::now(),
             clock: Instant::now(),
-            is_lingering: false,
-            has_overlapped,
+            active: Active { wave: self.wave.0, phase: Phase::Starting, has_faults },
+            had_company: !self.running.is_empty(),
+            repeats,
+            progress,
+            hold,
         };
         self.running.insert(task.id(), started);
         Ok(())
@@ -261,40 +276,93 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let is_late = finished.timer_p99.is_some_and(|p99| is_late(&job.run, p99));
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
-        // Parallel runs may have delayed this one, so retry it once with less parallelism. Lateness excuses no failure.
-        let was_delayed = is_late && status == Status::Ok || finished.is_slow_start;
-        let was_disturbed =
-            attempts == 1 && (self.limit() > NonZeroUsize::MIN || started.has_overlapped) && was_delayed;
-        if was_disturbed || (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
+        if (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
             log::warn!("run {} starts again after attempt {attempts}: {reason}", job.name);
-            self.again.push_back(started.index);
+            self.queue.push_back((started.index, started.repeats));
             return events.on(Event::Abandoned(started.index));
         }
-        if self.jobs.now.is_none() {
-            // A run that ended early or was retried does not show the typical CPU cost.
-            let was_whole =
-                matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues);
-            if was_whole && attempts == 1 {
-                self.measure_cost(job, events)?;
-            }
-            self.cpu_before = children_cpu();
-        }
+        let symptom = match status {
+            Status::Ok => finished.timer_p99.filter(|_| is_late).map(Symptom::Late),
+            _ if finished.is_slow_start => Some(Symptom::SlowStart),
+            _ => Some(Symptom::Failed).filter(|_| !finished.outcome.is_transient()),
+        };
         let duration = started.clock.elapsed();
-        let completed = Completed { finished, started_at: started.at, duration, attempts, is_late };
-        events.completed(started.index, job, &completed)
+        events.completed(
+            started.index,
+            job,
+            &Completed { finished, started_at: started.at, duration, attempts, is_late },
+        )?;
+        self.count_usage(job, status, events)?;
+        if started.repeats == Some(Symptom::Failed) {
+            self.tried_alone(job, status, events)?;
+        }
+        symptom.map_or(Ok(()), |symptom| self.treat(&started, symptom, job, events))
     }
 
-    /// Decides how many runs execute in parallel, from the CPU time of the first one.
-    fn measure_cost(&mut self, job: &Job, events: &mut impl Events) -> anyhow::Result<()> {
+    fn count_usage(&mut self, job: &Job, status: Status, events: &mut impl Events) -> anyhow::Result<()> {
         let Settings { node_count, time_limit, .. } = job.run.settings;
+        let before = std::mem::replace(&mut self.cpu_before, children_cpu());
         let starts = self.schedule.start_cost * u32::try_from(node_count).unwrap_or(u32::MAX);
-        let used = (children_cpu() - self.cpu_before).saturating_sub(starts);
-        // Divide by the time limit rather than the whole duration of the run, because nodes use most of their
-        // CPU time while clients send operations.
-        let cost = used.as_secs_f64() / time_limit.as_secs_f64();
-        let chosen = affordable(cost, cores().get() as f64, self.jobs.most);
-        self.jobs = Jobs { most: chosen, now: Some(chosen) };
-        events.on(Event::Paced(chosen, Pace::Cost(cost)))
+        // Nodes use most of their CPU time while clients send operations.
+        let used = (self.cpu_before - before).saturating_sub(starts).div_duration_f64(time_limit);
+        let was_whole = matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues);
+        match was_whole.then(|| self.pacing.count_usage(used, self.cores)).flatten() {
+            Some(cost) => events.on(Event::Paced(self.pacing.size(), Pace::Cost(cost))),
+            None => Ok(()),
+        }
+    }
+
+    /// Keeps all further runs apart, if one has failed only beside others.
+    fn tried_alone(&mut self, job: &Job, status: Status, events: &mut impl Events) -> anyhow::Result<()> {
+        if status != Status::Ok {
+            let _ = fs::remove_dir_all(first_attempt(job));
+            return Ok(());
+        }
+        while self.pacing.slow_down() {}
+        events.on(Event::Warned(&format!(
+            "warning: {} passed alone, so runs stay apart from now on. Unless your nodes share a file or a port, \
+             they may have a rare bug: see {}",
+            job.name,
+            first_attempt(job).display()
+        )))
+    }
+
+    /// Decides whether a run with `symptom` is repeated, and at which pace.
+    fn treat(
+        &mut self,
+        run: &Started,
+        symptom: Symptom,
+        job: &Job,
+        events: &mut impl Events,
+    ) -> anyhow::Result<()> {
+        if !run.had_company {
+            self.pacing.observe_alone(symptom);
+            let before = self.queue.len();
+            self.queue
+                .retain(|(_, repeats)| repeats.is_none_or(|symptom| self.pacing.suspects_company(symptom)));
+            return if self.queue.len() < before {
+                events.on(Event::Noted("that happens to a run alone too, so no more are repeated"))
+            } else {
+                Ok(())
+            };
+        }
+        if !self.pacing.suspects_company(symptom) {
+            return Ok(());
+        }
+        if symptom == Symptom::Failed {
+            self.queue.push_front((run.index, Some(symptom)));
+            return events.on(Event::Warned(&format!(
+                "{} failed beside other runs, and is tried alone, as with --jobs 1",
+                job.name
+            )));
+        }
+        self.queue.extend(run.repeats.is_none().then_some((run.index, Some(symptom))));
+        if Some(run.active.wave) > self.slowed_after && self.pacing.slow_down() {
+            self.slowed_after = Some(self.wave.0);
+            let repeated = self.queue.iter().filter(|(_, repeats)| repeats.is_some()).count();
+            events.on(Event::Paced(self.pacing.size(), Pace::Repeated(repeated)))?;
+        }
+        Ok(())
     }
 }
 
@@ -302,9 +370,36 @@ struct Started {
     index: usize,
     at: jiff::Timestamp,
     clock: Instant,
-    /// Whether the run has ended its operations, and no longer counts against the limit.
-    is_lingering: bool,
-    has_overlapped: bool,
+    active: Active,
+    had_company: bool,
+    /// The symptom of the attempt before.
+    repeats: Option<Symptom>,
+    progress: Progress,
+    hold: Option<Hold>,
+}
+
+/// Keeps a run from beginning its operations, until this value is dropped.
+struct Hold(PathBuf);
+
+impl Hold {
+    fn new(directory: &Path) -> anyhow::Result<Hold> {
+        let file = directory.join(hold::FILE);
+        fs::write(&file, "").with_context(|| format!("cannot write {}", file.display()))?;
+        Ok(Hold(file))
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// Returns where the files of a failed attempt are kept while the run is tried alone.
+fn first_attempt(job: &Job) -> PathBuf {
+    let mut path = job.directory.clone().into_os_string();
+    path.push("-failed");
+    path.into()
 }
 
 /// Creates an empty directory for the run if it needs one, and builds the request for the engine.

@@ -1,3 +1,4 @@
+use std::num::NonZeroUsize;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -5,6 +6,7 @@ use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 use tokio::sync::watch;
 
+use super::jobs::affordable;
 use super::*;
 use crate::spec::SweepSpec;
 
@@ -60,6 +62,9 @@ impl Execute for Mock {
             running.0 -= 1;
             let metrics = crate::examples::example(ms, 1).measured.figures.unwrap();
             let outcome = match ms {
+                69 if running.0 > 0 => {
+                    Outcome::failed(Status::LostValues, "another cluster has emptied the file")
+                }
                 79 => Outcome::failed(Status::LostValues, "in time or not"),
                 _ => Outcome::of(metrics, Duration::MAX, || None),
             };
@@ -86,6 +91,8 @@ struct Log {
     attempts: Vec<u32>,
     late: usize,
     overlaps: bool,
+    has_waves: bool,
+    excuses_failures: bool,
     fail_at: Option<usize>,
     /// The index of the run during which the node is rebuilt.
     mixed: Option<usize>,
@@ -102,6 +109,7 @@ impl Events for Log {
                 assert!(!matches!(why, Pace::Cost(0.1..)), "a mock starts no process");
                 self.lines.push(format!("{jobs} at a time"));
             }
+            Event::Noted(text) | Event::Warned(text) => self.lines.push(text.to_owned()),
             other => panic!("the scheduler reports {other:?}"),
         }
         Ok(())
@@ -151,7 +159,7 @@ fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
 struct Bench {
     mock: Arc<Mock>,
     log: Log,
-    result: anyhow::Result<Jobs>,
+    result: anyhow::Result<Pacing>,
 }
 
 async fn bench(timeouts: &[u64], at_once: usize, log: Log) -> Bench {
@@ -161,13 +169,10 @@ async fn bench(timeouts: &[u64], at_once: usize, log: Log) -> Bench {
 
 async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let folder = tempfile::tempdir().unwrap();
-    let schedule = Schedule {
-        overlaps: log.overlaps,
-        jobs: at_once,
-        start_cost: Duration::ZERO,
-        deadline: None,
-        latest_start: None,
-    };
+    let mut pacing = Pacing::new(at_once);
+    (pacing.overlaps, pacing.has_waves, pacing.excuses_failures) =
+        (log.overlaps, log.overlaps || log.has_waves, log.excuses_failures);
+    let schedule = Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None };
     let (sender, receiver) = watch::channel(Stop::No);
     if let Some((_, stop)) = &mut log.stop_at {
         *stop = sender;
@@ -210,7 +215,7 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
     let bench = bench_with(&[10, 20, 30], two, Log::default()).await;
     assert_eq!(
         bench.log.lines[..5],
-        ["start 0", "2 at a time", "end 0 invalid", "start 1", "start 2"],
+        ["start 0", "end 0 invalid", "2 at a time", "start 1", "start 2"],
         "{:?}",
         bench.log.lines
     );
@@ -220,14 +225,34 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn runs_that_others_may_have_disturbed_are_repeated_once_after_all_with_a_quarter_at_a_time() {
-    let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
-    let log = bench_with(&[99; 12], eight, Log::default()).await.log;
-    assert_eq!((log.late, log.attempts.len()), (0, 12), "{:?}", log.lines);
-    assert!(log.attempts.iter().all(|attempts| *attempts <= 2));
-    let repeated = log.lines.iter().position(|line| line == "2 at a time").unwrap();
-    let firsts = log.lines[..repeated].iter().filter(|line| line.starts_with("start")).count();
-    assert_eq!(firsts, 12);
+async fn a_wave_starts_only_when_the_one_before_has_ended() {
+    let log = bench(&[10, 20, 30], 2, Log { has_waves: true, ..Log::default() }).await.log;
+    assert_eq!(log.lines[..5], ["start 0", "start 1", "end 0 invalid", "end 1 invalid", "start 2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_run_that_fails_beside_others_is_tried_alone() {
+    let ours = || Log { has_waves: true, excuses_failures: true, ..Log::default() };
+    let shared_file = bench(&[69; 4], 2, ours()).await.log;
+    assert_eq!(shared_file.attempts, [1, 1, 2, 1, 1]);
+    assert_eq!(shared_file.lines.iter().filter(|line| line.ends_with(" ok")).count(), 4);
+    // One repetition shows that the node is at fault.
+    let broken = bench(&[79; 6], 2, ours()).await;
+    assert_eq!((broken.log.attempts, broken.result.unwrap().size().get()), (vec![1, 1, 2, 1, 1, 1, 1], 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_late_alone_too() {
+    let (eight, waves) =
+        (Jobs::fixed(NonZeroUsize::new(8).unwrap()), || Log { has_waves: true, ..Log::default() });
+    let log = bench(&[99; 8], 4, waves()).await.log;
+    assert_eq!((log.late, &log.attempts[..]), (2, &[1, 1, 1, 1, 1, 1, 1, 1, 2, 2][..]), "{:?}", log.lines);
+    assert_eq!(
+        log.lines.iter().filter(|line| line.ends_with(" at a time")).collect::<Vec<_>>(),
+        ["2 at a time"]
+    );
+    let always_late = bench(&[89; 8], 2, waves()).await.log;
+    assert_eq!((always_late.late, always_late.attempts), (8, vec![1; 8]));
     // A late run is not retried if it ran alone.
     let alone = bench(&[89], 1, Log::default()).await.log;
     assert_eq!((alone.late, alone.attempts), (1, vec![1]));
@@ -252,8 +277,7 @@ async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
     assert_eq!(*bench.mock.deadlines.lock().unwrap(), [of_engine]);
     let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
     let schedule = Schedule {
-        overlaps: false,
-        jobs: jobs_of_one,
+        pacing: Pacing::new(jobs_of_one),
         start_cost: Duration::ZERO,
         deadline: Some(Duration::from_secs(1)),
         latest_start: None,
@@ -293,8 +317,7 @@ async fn no_run_starts_after_the_latest_start() {
     let latest_start = Some(Instant::now() - Duration::from_millis(1));
     let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
     let schedule = Schedule {
-        overlaps: false,
-        jobs: jobs_of_one,
+        pacing: Pacing::new(jobs_of_one),
         start_cost: Duration::ZERO,
         deadline: None,
         latest_start,
