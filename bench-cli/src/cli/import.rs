@@ -9,17 +9,19 @@ use bench_harness::plural::count;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::Sweep;
-use bench_sweep::analysis::FitRange;
+use bench_sweep::analysis::{FitRange, names};
 use bench_sweep::campaign::import::{self, StoredRun};
 use bench_sweep::campaign::sweep::folder::{csv_of, files_in};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
-use bench_sweep::record::{RunRecord, typed};
-use bench_sweep::spec::Parameter;
+use bench_sweep::record::{RunRecord, Status, typed};
+use bench_sweep::spec::{Limits, Parameter};
+use bench_test::challenge::Challenge;
 use bench_test::options::shell;
 use bench_test::options::usage::UsageError;
 use bench_test::output::wrap::wrapped;
 use bench_test::{errln, outln};
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
@@ -31,10 +33,12 @@ const DEFAULT_OUT: &str = "results/imported";
 /// Turn runs that Maelstrom has stored into a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
-  bench-cli import store --batch-timeout 50,100,200 --out results/by-hand
+  bench-cli import store --challenge 3e --batch-timeout 50,100,200
   bench-cli import a.edn b.edn c.edn --batch-timeout 0.1s,0.2s,1s --out abc
 
-Exit status: 0 if the runs are imported, even failed ones; 1 if they cannot be read; 2 if the flags are wrong.")]
+Runs with another program or other arguments are another series. A run without a verdict is left out.
+
+Exit status: 0 if the runs are imported, even failed ones; 1 if none can be; 2 if the flags are wrong.")]
 pub(super) struct ImportArgs {
     /// The folder of a run, a results.edn, or a store, which stands for its runs in order of time
     #[arg(value_name = "RUN", required = true)]
@@ -43,6 +47,12 @@ pub(super) struct ImportArgs {
     /// arguments of the node]
     #[arg(long, alias = "batch-timeouts", value_name = "LIST")]
     batch_timeout: Option<String>,
+    /// Take only the runs with the settings of a challenge, such as 3e, and hold them to its limits
+    #[arg(long, value_name = "NAME", value_parser = Challenge::from_name)]
+    challenge: Option<&'static Challenge>,
+    /// Make all runs one series with this name, whatever their programs and arguments
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    label: Option<String>,
     /// The folder for the sweep, which must be new or empty
     #[arg(long, value_name = "DIR", default_value = DEFAULT_OUT)]
     out: PathBuf,
@@ -52,41 +62,136 @@ pub(super) struct ImportArgs {
 
 pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let given = args.batch_timeout.as_deref().map(parse_timeouts).transpose()?;
-    let runs = of_one_workload(import::find(&args.runs)?)?;
-    ensure_free(&args.out, &runs)?;
-    let mut records = runs.iter().map(StoredRun::record).collect::<anyhow::Result<Vec<_>>>()?;
-    let specs: Vec<_> = records.iter().map(|record| &record.run).collect();
-    let timeouts = match (given, import::logged_timeouts(&specs)) {
-        (Some(timeouts), _) if timeouts.len() == runs.len() => timeouts,
-        (None, Some((name, timeouts))) => {
-            outln!("batch timeouts: from the logged {name}");
-            timeouts
-        }
-        (given, _) => {
-            let problem = given.map_or_else(
-                || "the logs do not show the batch timeouts".to_owned(),
-                |given| format!("--batch-timeout has {}", count(given.len(), "value")),
-            );
-            bail!(UsageError::new(format!(
-                "{problem}; give one for each of {}, in this order:\n{}\n{} --batch-timeout {}",
-                count(runs.len(), "run"),
-                listing(&runs, &records),
-                command(&args.runs, &args.out),
-                (1..=runs.len()).map(|number| format!("T{number}")).collect::<Vec<_>>().join(",")
-            )));
-        }
-    };
-    import::set_timeouts(&mut records, &timeouts);
+    let stored = of_one_workload(import::find(&args.runs)?)?;
+    ensure_free(&args.out, &stored)?;
+    let mut found = Found::read(stored, given)?;
+    if let Some(challenge) = args.challenge {
+        found.keep_challenge(challenge)?;
+    }
+    found.keep_verdicts()?;
+    let timeouts = found.timeouts(args)?;
+    let Found { runs, mut records, .. } = found;
+    import::set_timeouts(&mut records, &timeouts, args.label.as_deref());
     outln!("{}\n", listing(&runs, &records));
+    if records.iter().any(|record| record.series() != records[0].series()) {
+        errln!(
+            "note: the programs or their arguments differ, so each is a series; --label NAME makes them one"
+        );
+    }
     warn_of_order(&runs, &timeouts);
     import::write(&args.out, &records)?;
-    let limits = args.limits.for_runs(&records, None);
+    let own =
+        args.challenge.and_then(|it| Limits::CHALLENGES.into_iter().find(|limits| limits.name == it.name));
+    let limits = args.limits.over(own.as_slice(), &records);
     let sweep = Sweep { records: &records, spec: None, axis: None, limits: &limits };
     let conclusions = sweep.conclude(FitRange::ALL);
     output::print(&conclusions, None, &args.out, Extent::Brief);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
     write_all(sweep, &conclusions, &outputs, &FormatArgs::default(), Plots::Drawn)?.print(Extent::Brief);
+    if let Some(offer) = offer_challenge(args, &records) {
+        errln!("note: {offer}");
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// The runs that are left to import.
+struct Found {
+    runs: Vec<StoredRun>,
+    records: Vec<RunRecord>,
+    /// The list of `--batch-timeout`.
+    given: Option<Vec<Duration>>,
+}
+
+impl Found {
+    fn read(runs: Vec<StoredRun>, given: Option<Vec<Duration>>) -> anyhow::Result<Found> {
+        Ok(Found { records: runs.iter().map(StoredRun::record).collect::<Result<_, _>>()?, runs, given })
+    }
+
+    /// Drops the other runs, and their timeouts if the list has one for each run.
+    fn retain(&mut self, keeps: impl Fn(&RunRecord) -> bool) {
+        fn filter<T>(items: &mut Vec<T>, kept: &[bool]) {
+            let mut kept = kept.iter();
+            items.retain(|_| kept.next() == Some(&true));
+        }
+        let kept: Vec<bool> = self.records.iter().map(keeps).collect();
+        filter(&mut self.runs, &kept);
+        filter(&mut self.records, &kept);
+        self.given
+            .iter_mut()
+            .filter(|given| given.len() == kept.len())
+            .for_each(|given| filter(given, &kept));
+    }
+
+    /// Keeps the runs with the settings of `challenge`, unless no run shows its settings.
+    fn keep_challenge(&mut self, challenge: &Challenge) -> anyhow::Result<()> {
+        let (all, name) = (self.records.len(), challenge.name);
+        if self.records.iter().all(|record| !record.run.has_settings()) {
+            return Ok(());
+        }
+        ensure!(
+            self.records.iter().any(|record| is_of(challenge, record)),
+            "no run has the settings of {name}, which are {}:\n{}",
+            challenge.last_stage().flags(),
+            listing(&self.runs, &self.records)
+        );
+        self.retain(|record| is_of(challenge, record));
+        if self.records.len() < all {
+            errln!("left out: {} without the settings of {name}", count(all - self.records.len(), "run"));
+        }
+        Ok(())
+    }
+
+    /// Names and drops the runs that say nothing about their node.
+    fn keep_verdicts(&mut self) -> anyhow::Result<()> {
+        let has_verdict =
+            |record: &RunRecord| !matches!(record.measured.status, Status::Unreadable | Status::Unknown);
+        for (run, record) in self.runs.iter().zip(&self.records).filter(|(_, record)| !has_verdict(record)) {
+            errln!("left out, without a verdict: {}: {}", run.path.display(), record.measured.reason);
+        }
+        self.retain(has_verdict);
+        ensure!(!self.runs.is_empty(), "no run has a verdict, so there is nothing to import");
+        Ok(())
+    }
+
+    /// Returns the batch timeout of each run, or else asks for them.
+    fn timeouts(&self, args: &ImportArgs) -> anyhow::Result<Vec<Duration>> {
+        let Found { runs, records, given } = self;
+        let specs: Vec<_> = records.iter().map(|record| &record.run).collect();
+        let problem = match (given, import::logged_timeouts(&specs)) {
+            (Some(timeouts), _) if timeouts.len() == runs.len() => return Ok(timeouts.clone()),
+            (None, Some((name, timeouts))) => {
+                outln!("batch timeouts: from the logged {name}");
+                return Ok(timeouts);
+            }
+            (Some(given), _) => format!("--batch-timeout has {}", count(given.len(), "value")),
+            (None, None) => "the logs do not show the batch timeouts".to_owned(),
+        };
+        bail!(UsageError::new(format!(
+            "{problem}; give one for each of {}, in this order:\n{}\n{}{} --batch-timeout {}{}",
+            count(runs.len(), "run"),
+            listing(runs, records),
+            command(&args.runs, &args.out),
+            args.challenge.map(|challenge| format!(" --challenge {}", challenge.name)).unwrap_or_default(),
+            (1..=runs.len()).map(|number| format!("T{number}")).collect::<Vec<_>>().join(","),
+            offer_challenge(args, records).map(|offer| format!("\n{offer}")).unwrap_or_default()
+        )))
+    }
+}
+
+/// Returns whether a run has the settings of `challenge`, in which the topology is free.
+fn is_of(challenge: &Challenge, record: &RunRecord) -> bool {
+    record.run.has_settings()
+        && challenge.last_stage().differences(record.settings()).all(|setting| setting.name == "topology")
+}
+
+/// Offers `--challenge` if only some of the runs have the settings of 3d and 3e.
+fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
+    let challenge = Challenge::from_name("3e").ok().filter(|_| args.challenge.is_none())?;
+    let own = records.iter().filter(|record| is_of(challenge, record)).count();
+    let runs = count(own, "run");
+    (1..records.len())
+        .contains(&own)
+        .then(|| format!("--challenge 3e takes only the {runs} with the settings of 3d and 3e"))
 }
 
 /// Parses a list whose order and repetitions matter, unlike those of a sweep.
@@ -128,16 +233,26 @@ fn ensure_free(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Formats a line for each run: its path, its batch timeout if it has one, and its figures.
+/// Formats the settings that all runs share, and a line for each run: its path, its batch timeout if it has one, what
+/// sets it apart, and its figures.
 fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
     let width = runs.iter().map(|run| run.path.display().to_string().chars().count()).max().unwrap_or(0);
-    let line = |(run, record): (&StoredRun, &RunRecord)| {
+    let settings: Vec<Vec<String>> = records.iter().map(|record| names::settings([record])).collect();
+    let is_shared = |setting: &&String| settings.iter().all(|own| own.contains(setting));
+    let has_series = records.iter().any(|record| record.series() != records[0].series());
+    let line = |((run, record), own): ((&StoredRun, &RunRecord), &Vec<String>)| {
         let timeout = record.batch_timeout_ms().map(|ms| format!("{ms:>5} ms:  ")).unwrap_or_default();
+        let series = has_series.then(|| record.series());
+        let differing = series.iter().chain(own.iter().filter(|setting| !is_shared(setting)));
+        let differing = differing.map(String::as_str).collect::<Vec<_>>().join(", ");
         let figures = record.metrics().filter(|_| record.is_ok()).map(check::figures);
         let figures = figures.unwrap_or_else(|| record.measured.status.to_string());
-        format!("  {:width$}  {timeout}{figures}", run.path.display().to_string())
+        let differing = if differing.is_empty() { differing } else { format!(" ({differing})") };
+        format!("  {:width$}  {timeout}{figures}{differing}", run.path.display().to_string())
     };
-    runs.iter().zip(records).map(line).collect::<Vec<_>>().join("\n")
+    let shared: Vec<&str> = settings[0].iter().filter(is_shared).map(String::as_str).collect();
+    let shared = (!shared.is_empty()).then(|| format!("  all: {}", shared.join(", ")));
+    shared.into_iter().chain(runs.iter().zip(records).zip(&settings).map(line)).collect::<Vec<_>>().join("\n")
 }
 
 /// Warns if the runs are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.
@@ -161,11 +276,11 @@ fn command(runs: &[PathBuf], out: &Path) -> String {
     format!("bench-cli import {} --out {}", shell::join(&runs), shell::path(out))
 }
 
-/// Reads `path` if it is a typed table, and says how. Returns `None` if it may be a sweep.
+/// Reads `path` if it is a typed table, with its horizontal axis, and says how. Returns `None` if it may be a sweep.
 ///
 /// # Errors
 /// If it holds stored runs, with the command that imports them; or if the table is incomplete.
-pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<StoredSweep>> {
+pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<(StoredSweep, Option<Parameter>)>> {
     let csv = csv_of(path);
     let may_be_runs = path.is_dir() && !csv.exists() || path.extension().is_some_and(|it| it == "edn");
     ensure!(
@@ -174,9 +289,9 @@ pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<StoredSweep>> {
         path.display(),
         command(&[path.to_owned()], Path::new(DEFAULT_OUT))
     );
-    let Some(typed::TypedTable { records, notes }) = typed::read(&csv)? else { return Ok(None) };
+    let Some(typed::TypedTable { records, axis, notes }) = typed::read(&csv)? else { return Ok(None) };
     for note in notes {
         errln!("{}", wrapped(&format!("{}: {note}", csv.display()), output::prose_width()).trim_end());
     }
-    Ok(Some(StoredSweep { csv, records, spec: None, torn_line: None, unread_latencies: 0 }))
+    Ok(Some((StoredSweep { csv, records, spec: None, torn_line: None, unread_latencies: 0 }, axis)))
 }

@@ -13,6 +13,7 @@ use bench_sweep::analysis::View;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Parameter;
 use bench_test::options::usage::UsageError;
 use bench_test::{errln, out, outln};
 use clap::Args;
@@ -136,12 +137,12 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
         errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
-    let stored = super::sweep::read(path)?;
+    let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     let Some(answer) = args.fail_if.evaluate(&stored, &args.limits, |sweep| sweep) else {
-        return redraw(args, &stored, page).map(|()| ExitCode::SUCCESS);
+        return redraw(args, &stored, own_axis, page).map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
-        redraw(args, &stored, page)?;
+        redraw(args, &stored, own_axis, page)?;
     }
     if args.formats.has_markdown() {
         errln!("{}", gate::text(&answer).trim_end());
@@ -155,11 +156,11 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
 fn redraw(
     args: &PlotArgs,
     StoredSweep { csv, records, spec, .. }: &StoredSweep,
+    own_axis: Option<Parameter>,
     page: Page,
 ) -> anyhow::Result<()> {
     let outputs = Outputs::next_to(csv);
-    let typed = args.axis.resolve(records.iter().map(|record| &record.run))?;
-    let axis = typed.or_else(|| spec.as_ref()?.axis.clone());
+    let axis = args.axis.resolve(records.iter().map(|record| &record.run))?.or(own_axis);
     let limits = args.limits.for_runs(records, spec.as_ref());
     let sweep = Sweep { records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
     let follow_up = output::answer::read(&outputs.folder, spec.as_ref(), records);

@@ -9,12 +9,14 @@ use bench_sweep::analysis::{Conditions, View};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
+use bench_sweep::spec::{Limits, Parameter};
 
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
     /// A unique label for each sweep, in the same order.
     pub labels: Vec<String>,
+    /// The horizontal axis that each has chosen.
+    axes: Vec<Option<Parameter>>,
     /// The limits of the command line, which replace those that are stored.
     given: Vec<Limits>,
 }
@@ -22,11 +24,11 @@ pub(super) struct Sweeps {
 impl Sweeps {
     pub fn read(paths: &[PathBuf], given: Vec<Limits>) -> anyhow::Result<Sweeps> {
         let csvs: Vec<PathBuf> = paths.iter().map(|path| csv_of(path)).collect();
-        let stored: Vec<StoredSweep> =
-            csvs.iter().map(|csv| super::sweep::read(csv)).collect::<Result<_, _>>()?;
+        let (stored, axes): (Vec<StoredSweep>, _) =
+            csvs.iter().map(|csv| super::sweep::read_with_axis(csv)).collect::<Result<_, _>>()?;
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
         let given = Goal::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
-        Ok(Sweeps { stored, labels: labels(&csvs), given })
+        Ok(Sweeps { stored, labels: labels(&csvs), axes, given })
     }
 
     pub fn records(&self) -> impl Iterator<Item = &RunRecord> {
@@ -55,10 +57,10 @@ impl Sweeps {
     }
 
     pub fn combine(&self, view: View<'_>) -> Combined<'_> {
-        let parts = self.stored.iter().zip(&self.labels).map(|(sweep, label)| Part {
+        let parts = self.stored.iter().zip(&self.labels).zip(&self.axes).map(|((sweep, label), axis)| Part {
             label,
             records: &sweep.records,
-            axis: sweep.spec.as_ref().and_then(|spec| spec.axis.as_ref()),
+            axis: axis.as_ref(),
         });
         Combined::new(&parts.collect::<Vec<_>>(), view)
     }

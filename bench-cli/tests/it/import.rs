@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
-use bench_sweep::record::Status;
+use bench_sweep::record::{Quantile, RunRecord, Status};
 
 use crate::common::{Place, fixtures, recorded, stderr, stdout};
 
@@ -72,10 +73,12 @@ fn a_store_gives_settings_timeouts_routes_and_failures() {
     log(&place.path("store/echo/20250101T000000.000Z"), "-w echo --bin echo");
     assert!(said(&place, "plot store", 1).contains(" import store --out "));
     assert!(said(&place, "import store --out store/out", 2).contains("only read"));
-    said(&place, "import store --out out", 0);
+    let imported = said(&place, "import store --out out", 0);
+    assert!(imported.contains(&format!("left out, without a verdict: {second}: ")), "{imported}");
+    said(&place, "import store --out listed --batch-timeout 100,50", 0);
     let records = place.records();
     let rows: Vec<_> = records.iter().map(|it| (it.batch_timeout_ms(), it.measured.status)).collect();
-    assert_eq!(rows, [(Some(100), Status::Ok), (Some(50), Status::Unreadable)]);
+    assert_eq!(rows, [(Some(100), Status::Ok)]);
     assert_eq!((records[0].settings().node_count, records[0].series().as_str()), (7, "batch"));
     assert!(place.path("out/routes.csv").exists());
     let checked = said(&place, &format!("check {first} --challenge 3b"), 0);
@@ -98,4 +101,46 @@ fn a_typed_table_is_fitted_and_nothing_else_is_claimed() {
             assert!(!all.contains(claim), "{claim}: {all}");
         }
     }
+}
+
+#[test]
+fn a_used_store_gives_the_runs_of_the_challenge_and_a_series_for_each_design() {
+    let place = Place::new();
+    let large = "--node-count 25 --rate 100 --latency 100 --time-limit 20";
+    for (minute, (ms, flags)) in [
+        (25, "--node-count 5 --rate 10".to_owned()),
+        (100, format!("{large} --topology tree4 -- --strategy hub")),
+        (200, format!("{large} --topology tree4 -- --strategy tree")),
+        (400, format!("{large} --topology tree4 -- --strategy tree")),
+        (600, format!("{large} --nemesis partition")),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let run = place.path(&format!("store/broadcast/20260101T100{minute}00.000Z"));
+        log(&run, &format!("-w broadcast --bin node {flags}"));
+        let results = fs::read_to_string(recorded().join(format!("article-T{ms}/results.edn"))).unwrap();
+        fs::write(run.join("results.edn"), results.replace("1 3032", "1 14000")).unwrap();
+    }
+    let asked = said(&place, "import store --batch-timeout 200,200,200", 2);
+    assert!(
+        asked.contains("(5 nodes, ") && asked.contains("--challenge 3e takes only the 3 runs"),
+        "{asked}"
+    );
+    let rows = |flags: &str| {
+        let _ = fs::remove_dir_all(place.path("out"));
+        said(&place, &format!("import store --out out {flags}"), 0);
+        let row = |it: &RunRecord| format!("{} #{} {}", it.series(), it.run.repetition, it.measured.status);
+        place.records().iter().map(row).collect::<Vec<_>>()
+    };
+    let designs = ["node --strategy hub #1 ok", "node --strategy tree #1 ok", "node --strategy tree #2 ok"];
+    assert_eq!(rows("--challenge 3e --batch-timeout 200,200,200"), designs);
+    assert_eq!(rows("--challenge 3e --batch-timeout 1,200,200,200,1"), designs);
+    assert_eq!(
+        rows("--challenge 3e --batch-timeout 200,200,200 --label a"),
+        ["a #1 ok", "a #2 ok", "a #3 ok"]
+    );
+    // Without a history, a max above the recovery time is no loss.
+    assert_eq!(rows("--batch-timeout 1,2,3,4,5")[4], "node #1 ok");
+    assert_eq!(place.records()[4].latency(Quantile::Max), Some(Duration::from_secs(14)));
 }

@@ -8,6 +8,7 @@ use bench_test::judge::{Answer, Cause, Circumstance, Evidence, Finding, Findings
 use bench_test::store::net_journal;
 use bench_test::store::recorded::RecordedRun;
 use std::fs;
+use std::io::IsTerminal as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -21,7 +22,7 @@ use bench_test::explain::early_end;
 use bench_test::output::terminal;
 use bench_test::page::{RunPage, Traffic};
 use bench_test::routes::{self, Routes};
-use bench_test::{errln, explain};
+use bench_test::{errln, explain, outln};
 use clap::Args;
 
 use self::figures::Stored;
@@ -30,7 +31,7 @@ pub(super) use self::figures::figures;
 /// Check a recorded history, and explain what went wrong
 ///
 /// The results are those that follow from the history alone: :workload, :stats, :availability and an overall
-/// :valid?. The message counts under :net are not in a history. If Maelstrom stored the run, explanations
+/// :valid?. A terminal gets only the last. The message counts under :net are not in a history. If Maelstrom stored the run, explanations
 /// and the page also show its messages, and a valid broadcast gets its routes.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Exit status:
@@ -79,6 +80,11 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
 impl CheckCommand {
     pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
         let print = |results: &Value| {
+            if std::io::stdout().is_terminal() {
+                let valid = results.get(":valid?").map(Value::to_string).unwrap_or_default();
+                outln!(":valid? {valid} (redirect the output to get all results as EDN)");
+                return Ok(());
+            }
             let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
             terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
         };

@@ -59,7 +59,12 @@ impl LimitArgs {
     /// `spec`. If there are neither, the challenges' limits apply, provided that the runs use the challenges'
     /// settings.
     pub(crate) fn for_runs(&self, records: &[RunRecord], spec: Option<&SweepSpec>) -> Vec<Limits> {
-        let limits = match Goal::overlaid(spec.map_or(&[], |spec| &spec.limits), &self.given()) {
+        self.over(spec.map_or(&[], |spec| &spec.limits), records)
+    }
+
+    /// Like [`LimitArgs::for_runs`], with the `stored` limits in place of a spec's.
+    pub(crate) fn over(&self, stored: &[Limits], records: &[RunRecord]) -> Vec<Limits> {
+        let limits = match Goal::overlaid(stored, &self.given()) {
             _ if self.are_off => Vec::new(),
             named if !named.is_empty() => named,
             _ => default_limits(records).to_vec(),

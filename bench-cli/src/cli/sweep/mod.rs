@@ -18,7 +18,7 @@ use bench_sweep::campaign::sweep::{
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
@@ -233,11 +233,20 @@ fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
 
 /// Reads a sweep from its folder or CSV, and prints its warnings.
 pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
-    let sweep = super::import::read_table(path)?.map_or_else(|| StoredSweep::read(path), Ok)?;
+    read_with_axis(path).map(|(sweep, _)| sweep)
+}
+
+/// Like [`read`], but also returns the horizontal axis that the sweep, or the typed table, has chosen.
+pub(super) fn read_with_axis(path: &Path) -> anyhow::Result<(StoredSweep, Option<Parameter>)> {
+    if let Some(table) = super::import::read_table(path)? {
+        return Ok(table);
+    }
+    let sweep = StoredSweep::read(path)?;
     for warning in sweep.warnings() {
         errln!("warning: {warning}");
     }
-    Ok(sweep)
+    let axis = sweep.spec.as_ref().and_then(|spec| spec.axis.clone());
+    Ok((sweep, axis))
 }
 
 impl SweepArgs {

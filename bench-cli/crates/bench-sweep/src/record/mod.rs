@@ -204,7 +204,7 @@ impl RunRecord {
 pub(crate) fn number_repetitions(records: &mut [RunRecord]) {
     let mut counts = HashMap::new();
     for RunRecord { run, .. } in records {
-        let configuration = RunSpec { repetition: 0, args: Vec::new(), ..run.identity() };
+        let configuration = (run.engine, run.series(), run.configuration());
         run.repetition = *counts.entry(configuration).and_modify(|count| *count += 1).or_insert(1);
     }
 }

@@ -1,8 +1,8 @@
 //! Turns runs that were made by hand into the rows of a sweep. Their folders are only read.
 
-mod timeouts;
+mod arguments;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use bench_test::store::invocation::Invocation;
 use bench_test::{listing, text};
 use jiff::Timestamp;
 
-pub use self::timeouts::logged_timeouts;
+pub use self::arguments::logged_timeouts;
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
@@ -173,20 +173,15 @@ pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
     Ok(runs)
 }
 
-/// Gives each record its batch timeout. Runs with the same one become repetitions.
-pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Duration]) {
-    let mut by_series: HashMap<String, HashSet<Duration>> = HashMap::new();
+/// Gives each record its batch timeout and its series, which is `label` or else its design. Runs that agree in
+/// both, and in their settings, become repetitions.
+pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Duration], label: Option<&str>) {
     for (record, timeout) in records.iter_mut().zip(timeouts) {
         record.run.batch_timeout = Some(*timeout);
-        by_series.entry(record.series()).or_default().insert(*timeout);
     }
-    // A program for each timeout, such as `node-100` and `node-200`, is one node.
-    let distinct: HashSet<_> = timeouts.iter().collect();
-    if by_series.len() > 1
-        && by_series.len() == distinct.len()
-        && by_series.values().all(|own| own.len() == 1)
-    {
-        records.iter_mut().for_each(|record| record.run.label = Some("node".to_owned()));
+    let designs = arguments::designs(&records.iter().map(|record| &record.run).collect::<Vec<_>>());
+    for (record, design) in records.iter_mut().zip(designs) {
+        record.run.label = Some(label.map_or(design, str::to_owned)).filter(|name| *name != record.series());
     }
     number_repetitions(records);
 }

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use bench_harness::checker::missing_values;
+use bench_harness::settings::WorkloadKind;
 use bench_test::store::recorded;
 
 use super::exit_outcome::{self, RunFiles};
@@ -26,14 +28,20 @@ pub(crate) fn measure(run: &RunSpec, folder: Option<&Path>, results: &Path) -> a
         }
         Err(error) => return Err(error),
     };
-    let Some(folder) = folder else { return Ok(Outcome::of(metrics, settings.recovery, || None).into()) };
+    // Under faults, a value may take longer than the recovery. Only a history shows that one was lost.
+    let as_stored = |metrics| Outcome::of(metrics, settings.recovery, || Some(0));
+    let Some(folder) = folder else { return Ok(as_stored(metrics).into()) };
     let files = RunFiles::new(folder.to_owned());
+    let Some(history) = files.history() else { return Ok(as_stored(metrics).into()) };
     if !run.has_settings() {
         // Findings and routes depend on the numbers of nodes and clients.
-        metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
-        let outcome = Outcome::of(metrics, settings.recovery, || None);
+        metrics.operation_latencies = StableLatencies::of_operations(history);
+        // Only `broadcast` marks its final reads. Each client's stands for a node.
+        let is_broadcast = history.workload() == WorkloadKind::Broadcast;
+        let has_loss = || is_broadcast && missing_values(history, usize::MAX, usize::MAX).is_some();
+        let outcome = Outcome::of(metrics, settings.recovery, || (!has_loss()).then_some(0));
         let distribution = exit_outcome::distribution(&outcome, &files);
-        let traffic = files.history().and_then(|history| messages::traffic(folder, history.clone()));
+        let traffic = messages::traffic(folder, history.clone());
         return Ok(EngineResult { distribution, ..outcome.into() }.with_traffic(traffic));
     }
     let outcome = exit_outcome::from_metrics(metrics, &files, settings).judged(files.findings(settings));

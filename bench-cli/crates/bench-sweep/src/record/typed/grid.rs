@@ -1,27 +1,42 @@
-//! Splits the text of a typed table into a header and rows, whatever its delimiter.
+//! Splits text into rows of cells, whatever its delimiter.
 
-use std::cmp::Reverse;
-
-use super::heading::Heading;
+use super::heading::{self, Heading};
 use super::number::{Quantity, is_missing};
 
-/// The number of leading rows that are searched for the header. A table may be deep in a README.
-const MAX_HEADER_ROW: usize = 1_000;
+#[derive(Clone, Debug)]
+pub(super) struct Cell {
+    /// The line number in the file, starting at 1.
+    pub(super) line: usize,
+    pub(super) text: String,
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Row {
-    /// The line number in the file, starting at 1.
+    /// The line number of the first cell.
     pub(super) line: usize,
-    pub(super) cells: Vec<String>,
+    pub(super) cells: Vec<Cell>,
 }
 
 impl Row {
-    pub(super) fn cell(&self, index: usize) -> &str {
-        self.cells.get(index).map_or("", String::as_str)
+    fn new<'a>(line: usize, cells: impl Iterator<Item = &'a str>) -> Row {
+        Row { line, cells: cells.map(|text| Cell { line, text: plain(text) }).collect() }
     }
 
-    pub(super) fn filled(&self) -> impl Iterator<Item = &str> {
-        self.cells.iter().map(String::as_str).filter(|cell| !is_missing(cell))
+    pub(super) fn cell(&self, index: usize) -> &str {
+        self.cells.get(index).map_or("", |cell| &cell.text)
+    }
+
+    /// Returns the line of a cell. In a transposed table, each has another.
+    pub(super) fn line_of(&self, index: usize) -> usize {
+        self.cells.get(index).map_or(self.line, |cell| cell.line)
+    }
+
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> + Clone {
+        self.cells.iter().map(|cell| cell.text.as_str())
+    }
+
+    pub(super) fn filled(&self) -> impl Iterator<Item = &str> + Clone {
+        self.texts().filter(|cell| !is_missing(cell))
     }
 
     pub(super) fn numbers(&self) -> usize {
@@ -32,17 +47,27 @@ impl Row {
     pub(super) fn known_headings(&self) -> usize {
         self.filled().filter(|cell| Heading::new(cell).is_known()).count()
     }
+
+    /// Returns whether the row has several words, and no number but Maelstrom's quantiles.
+    pub(super) fn may_be_header(&self) -> bool {
+        let (numbers, words): (Vec<&str>, Vec<&str>) =
+            self.filled().partition(|cell| Quantity::parse(cell).is_some());
+        let has_known = words.iter().any(|word| Heading::new(word).is_known());
+        numbers.len() + words.len() > 1
+            && !words.is_empty()
+            && (numbers.is_empty() || heading::are_quantiles(&numbers) && (has_known || numbers.len() > 2))
+    }
 }
 
-#[derive(Clone, Copy, PartialEq)]
-enum Delimiter {
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Delimiter {
     Bar,
     Csv(u8),
     Blanks(&'static str),
 }
 
 impl Delimiter {
-    const ALL: [Delimiter; 6] = [
+    pub(super) const ALL: [Delimiter; 6] = [
         Delimiter::Bar,
         Delimiter::Csv(b'\t'),
         Delimiter::Csv(b';'),
@@ -51,19 +76,22 @@ impl Delimiter {
         Delimiter::Blanks(" "),
     ];
 
-    /// Returns the rows, without empty ones, rules and comments.
-    fn rows(self, text: &str) -> Vec<Row> {
-        let row =
-            |line, cells: &mut dyn Iterator<Item = &str>| Row { line, cells: cells.map(plain).collect() };
+    /// Returns the rows, without blank lines and rules. A heading or a comment is a row of one cell.
+    pub(super) fn rows(self, text: &str) -> Vec<Row> {
+        const BARS: [char; 2] = ['|', '│'];
         let lines = (1..).zip(text.lines());
         let mut rows: Vec<Row> = match self {
             Delimiter::Bar => {
-                let lines = lines.filter(|(_, text)| text.contains(['|', '│']));
-                lines.map(|(line, text)| row(line, &mut text.split(['|', '│']))).collect()
+                let inside = |(line, text): (usize, &str)| {
+                    let text = text.trim().replace("\\|", "/");
+                    let text = text.strip_prefix(BARS).unwrap_or(&text);
+                    Row::new(line, text.strip_suffix(BARS).unwrap_or(text).split(BARS))
+                };
+                lines.map(inside).collect()
             }
             Delimiter::Blanks(gap) => {
                 let is_cell = |cell: &&str| !cell.trim().is_empty();
-                lines.map(|(line, text)| row(line, &mut text.split(gap).filter(is_cell))).collect()
+                lines.map(|(line, text)| Row::new(line, text.split(gap).filter(is_cell))).collect()
             }
             Delimiter::Csv(byte) => {
                 let mut reader = csv::ReaderBuilder::new();
@@ -72,17 +100,21 @@ impl Delimiter {
                 let numbered = |fields: csv::StringRecord| {
                     // The position includes the blank lines before the record.
                     let (line, start) = fields.position().map_or((1, 0), |at| (at.line(), at.byte()));
-                    let blank = text.bytes().skip(start as usize).take_while(|&byte| byte == b'\n').count();
-                    row(line as usize + blank, &mut fields.iter())
+                    let rest = text.as_bytes().get(start as usize..).unwrap_or_default();
+                    let blank = rest.iter().take_while(|&&byte| byte == b'\n').count();
+                    Row::new(line as usize + blank, fields.iter())
                 };
                 records.map(numbered).collect()
             }
         };
-        let is_comment =
-            |row: &Row| row.cell(0).starts_with('#') && row.cell(0).len() > 1 && row.known_headings() == 0;
-        rows.retain(|row| {
-            row.cells.iter().any(|cell| cell.contains(char::is_alphanumeric)) && !is_comment(row)
-        });
+        rows.retain(|row| row.texts().any(|cell| cell.contains(char::is_alphanumeric)));
+        for row in &mut rows {
+            let is_comment = row.cell(0).starts_with('#') && row.cell(0).len() > 1;
+            if is_comment && row.known_headings() < 2 {
+                let text = row.texts().collect::<Vec<_>>().join(" ");
+                *row = Row::new(row.line, std::iter::once(&*text));
+            }
+        }
         rows
     }
 }
@@ -91,38 +123,4 @@ impl Delimiter {
 fn plain(cell: &str) -> String {
     let cell = cell.replace(['*', '`', '"', '\u{200b}', '\u{feff}'], "").replace("<br>", " ");
     cell.split_whitespace().collect::<Vec<_>>().join(" ").trim_matches(['_', '\'']).to_owned()
-}
-
-/// Finds the header, and returns it with the rows below it. The header is a row of words that numbers follow.
-pub(super) fn split(text: &str) -> Option<(Row, Vec<Row>)> {
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let best = |delimiter: Delimiter| {
-        let mut rows = delimiter.rows(&text);
-        let is_aligned = matches!(delimiter, Delimiter::Blanks(_));
-        let rank = |index: usize| {
-            let header = &rows[index];
-            // A row of units, or one of a failed run, may come between.
-            let mut below = rows[index + 1..].iter().take(3).enumerate();
-            let (distance, first) = below.find(|(_, row)| row.numbers() > 0 && row.filled().count() > 1)?;
-            let known = header.known_headings();
-            let fits = !is_aligned || first.cells.len() == header.cells.len();
-            (fits && header.numbers() == 0 && header.filled().count() > 1).then(|| {
-                (
-                    known > 0,
-                    !is_aligned,
-                    delimiter != Delimiter::Blanks(" "),
-                    known,
-                    first.numbers(),
-                    Reverse(distance),
-                    Reverse(index),
-                )
-            })
-        };
-        let (rank, index) =
-            (0..rows.len().min(MAX_HEADER_ROW)).filter_map(|index| Some((rank(index)?, index))).max()?;
-        let body = rows.split_off(index + 1);
-        Some((rank, rows.pop()?, body))
-    };
-    let tables = Delimiter::ALL.into_iter().rev().filter_map(best);
-    tables.max_by_key(|(rank, ..)| *rank).map(|(_, header, body)| (header, body))
 }

@@ -7,6 +7,7 @@ use crate::record::Quantile;
 pub(super) enum Role {
     BatchTimeout,
     MsgsPerOp,
+    BytesPerOp,
     Latency(Quantile),
     /// Whether the run passed.
     Verdict,
@@ -18,7 +19,45 @@ pub(super) enum Role {
 
 impl Role {
     pub(super) fn is_metric(self) -> bool {
-        matches!(self, Role::MsgsPerOp | Role::Latency(_))
+        matches!(self, Role::MsgsPerOp | Role::BytesPerOp | Role::Latency(_))
+    }
+}
+
+/// Reads the headings of one table. Beside Maelstrom's other quantiles, `1` is the max and `0` the minimum.
+pub(super) fn all<'a>(cells: impl Iterator<Item = &'a str>) -> Vec<Heading> {
+    let mut all: Vec<Heading> = cells.map(Heading::new).collect();
+    if all.iter().any(|heading| heading.has("0.5 0.50 0.95 0.99")) {
+        for word in all.iter_mut().flat_map(|heading| &mut heading.words) {
+            match word.as_str() {
+                "1" | "1.0" | "1.00" => "max".clone_into(word),
+                "0" | "0.0" | "0.00" => "min".clone_into(word),
+                _ => {}
+            }
+        }
+    }
+    all
+}
+
+/// Returns whether `numbers` are quantiles of `results.edn` in ascending order, as fractions or percentages.
+pub(super) fn are_quantiles(numbers: &[&str]) -> bool {
+    let fraction = |text: &&str| {
+        let number: f64 = text.trim_end_matches(['%', ' ']).replace(',', ".").parse().ok()?;
+        let percent = if text.ends_with('%') { number } else { (number * 1e5).round() / 1e3 };
+        [0.0, 50.0, 95.0, 99.0, 100.0].contains(&percent).then_some(percent)
+    };
+    let all: Option<Vec<f64>> = numbers.iter().map(fraction).collect();
+    all.is_some_and(|all| all.is_sorted_by(|a, b| a < b) && all.iter().any(|one| (1.0..100.0).contains(one)))
+}
+
+/// Removes a limit such as `below 2 s`, whose unit need not be that of the column.
+fn remove_limits(words: &mut Vec<String>) {
+    let is_marker = |word: &str| ["below", "under", "goal", "target", "limit"].contains(&word);
+    let is_number = |word: &str| word.starts_with(|c: char| c.is_ascii_digit());
+    while let Some(at) = words.windows(2).position(|pair| is_marker(&pair[0]) && is_number(&pair[1])) {
+        let markers = words[..at].iter().rev().take_while(|word| is_marker(word)).count();
+        let lacks_unit = !words[at + 1].ends_with('s');
+        let has_unit = lacks_unit && words.get(at + 2).is_some_and(|word| unit_in_ms(word).is_some());
+        words.drain(at - markers..at + 2 + usize::from(has_unit));
     }
 }
 
@@ -38,12 +77,17 @@ impl Heading {
             if previous.is_lowercase() && next.is_uppercase() || previous.is_numeric() && next == 'M' {
                 spaced.push(' ');
             }
-            spaced.extend(next.to_lowercase());
+            match next {
+                '<' | '≤' => spaced.push_str(" below "),
+                ',' if previous == '0' => spaced.push('.'),
+                _ => spaced.extend(next.to_lowercase()),
+            }
             previous = next;
         }
         let words =
             spaced.split(|c: char| !c.is_alphanumeric() && c != '.').map(|word| word.trim_matches('.'));
         let mut words: Vec<String> = words.filter(|word| !word.is_empty()).map(str::to_owned).collect();
+        remove_limits(&mut words);
         // `op/s` is a rate, whereas `timeout / s` is a time.
         let is_rate =
             words.iter().any(|word| ["op", "ops", "msgs", "req", "rate", "per"].contains(&word.as_str()));
@@ -61,6 +105,12 @@ impl Heading {
         self.role().is_metric() || self.role() == Role::BatchTimeout
     }
 
+    /// Returns whether the heading only says that metrics follow, as the corner of a transposed table does.
+    pub(super) fn is_generic(&self) -> bool {
+        self.words.is_empty()
+            || self.has("metric metrics measure figure result results stat statistic quantile")
+    }
+
     /// Returns the heading as the name of a parameter.
     pub(super) fn name(&self) -> String {
         self.words.join("_")
@@ -72,9 +122,12 @@ impl Heading {
             "timeout timeouts batchtimeout interval delay period window tick timer wait linger";
         const ASIDES: &str = "run runs rep repetition repeat trial attempt seed id no index unnamed date time started \
                               note notes comment comments remark remarks operations count lost mean avg average min \
-                              minimum p0 p90 p99.9 stddev std sd stable 3d 3e pass passes passed result engine latency latencies";
+                              minimum p0 p90 p99.9 stddev std sd stable 3d 3e pass passes passed result latency latencies bytes kb kib";
         let is_spread = self.has("stddev stdev std sd error ci limit target");
         let is_ratio = self.has(MESSAGES) && self.has("op ops operation operations request req");
+        if self.has("bytes byte b") && self.has("op ops operation") {
+            return if is_spread { Role::Aside } else { Role::BytesPerOp };
+        }
         if is_ratio || self.has("mpo msgsperop") {
             let is_other = is_spread || self.has("all client clients");
             return if is_other { Role::Aside } else { Role::MsgsPerOp };
@@ -100,7 +153,7 @@ impl Heading {
 
     fn quantile(&self) -> Option<Quantile> {
         const SPELLINGS: [(Quantile, &str); 4] = [
-            (Quantile::P50, "median med p50 q50 50th 50 0.5"),
+            (Quantile::P50, "median med p50 q50 50th 50 0.5 0.50"),
             (Quantile::P95, "p95 q95 95th 95 0.95"),
             (Quantile::P99, "p99 q99 99th 99 0.99"),
             (Quantile::Max, "max maximum maximal worst slowest p100 100th 100"),

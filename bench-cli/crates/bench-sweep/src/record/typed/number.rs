@@ -31,7 +31,7 @@ impl Quantity {
         let (number, unit) =
             cell.split_at(cell.trim_end_matches(|c: char| c.is_alphabetic() || c == '/').len());
         let unit = match unit {
-            "" | "msgs" | "msgs/op" | "msg/op" => None,
+            "" | "msgs" | "msgs/op" | "msg/op" | "b" | "bytes" | "bytes/op" => None,
             unit => Some(unit_in_ms(unit)?),
         };
         let mut groups = number.split('±').next()?.trim().split([' ', '\'', '’', '_']);

@@ -1,5 +1,7 @@
 use bench_test::options::durations::milliseconds;
 
+use proptest::prelude::*;
+
 use super::*;
 
 fn table(text: &str) -> TypedTable {
@@ -32,6 +34,17 @@ fn every_spelling_gives_the_same_points() {
         "median,max batch delay,notes\n205.5,50,first try\n1234,300,\n",
         "timeout,median\n50,205.5\n100,n/a\n200,-\n300,1234\nmeasured on a laptop\n",
         "timeout|median\n50|205.5\n300|1234\n\ntimeout|max\n50|1\n",
+        "timeout,median\n\n50,205.5\n\n300,1234\n",
+        "timeout,median\n50,205.5\ntimeout,median\n300,1234\n",
+        "timeout,0,0.5,0.95,0.99,1\n50,0,205.5,300,310,320\n300,0,1234,1300,1310,1320\n",
+        "timeout;0,5;1\n50;205,5;320\n300;1234;1320\n",
+        "timeout,50%,max\n50,205.5,320\n300,1234,1320\n",
+        "|Metric|50ms|0.3 s|\n|-|-|-|\n|msgs/op|20|9|\n|Median latency|205.5|1234|\n",
+        "Timeout (ms),50,300\n0,0,0\n0.5,205.5,1234\n1,320,1320\n",
+        "Metric,A,B\ninterval,50,300\nmedian,205.5,1234\n",
+        "|timeout|median (<1s)|max (target: < 2 s)|\n|goal|< 1 s|< 2 s|\n|50|205.5|320|\n|300|1234|1320|\n",
+        "|timeout|median|\n|50|205.5|\n|300|1234|\n\nRun `a | b` 2 times.\n\n|#|Challenge|Done|\n|1|Echo|yes|\n",
+        "timeout   median   notes\n50        205.5    first try\n300       1234\n",
     ] {
         assert_eq!(points(text), [[Some(50.0), Some(205.5)], [Some(300.0), Some(1234.0)]], "{text}");
     }
@@ -39,7 +52,7 @@ fn every_spelling_gives_the_same_points() {
 
 #[test]
 fn what_a_table_lacks_is_unknown() {
-    let TypedTable { records, notes } =
+    let TypedTable { records, notes, .. } =
         table("T,msgs-per-op,max latency,mean\n5,2.125,n/a,1\n5,3,70,2\n9,crashed,,\n");
     assert_eq!(
         notes[0],
@@ -80,4 +93,212 @@ fn one_error_names_all_that_is_missing_or_ambiguous() {
     }
     assert!(error("timeout;max\n100;955\n200;1.254\n").contains("\"1.254\" may be a fraction or thousands"));
     assert!(error("timeout,max\n100,-5\n200,7\n").contains("\"-5\" is not a number"));
+}
+
+/// Returns the series, the repetition and the median of each row.
+fn series(text: &str) -> Vec<String> {
+    let row = |it: &RunRecord| {
+        let values = it.run.parameters.iter().map(|(_, value)| format!(" {value}")).collect::<String>();
+        format!("{}{values} #{}", it.series(), it.run.repetition)
+    };
+    table(text).records.iter().map(row).collect()
+}
+
+#[test]
+fn rows_are_repetitions_only_if_nothing_known_differs() {
+    for (text, expected) in [
+        ("timeout,max\n1,5\n1,6\n", ["table #1", "table #2"]),
+        (
+            "## Tree\n\nIt is slow.\n\n|timeout|max|\n|1|5|\n\n## Star\n|Timeout|Max|\n|2|6|\n",
+            ["Tree #1", "Star #1"],
+        ),
+        ("timeout,max\nTree,\n1,5\nStar,\n2,6\n", ["Tree #1", "Star #1"]),
+        ("timeout,max\n1,5\n\n1,6\n", ["line 1 #1", "line 4 #1"]),
+        ("timeout,max\n1,5\ntimeout,max\n1,6\n", ["line 1 #1", "line 3 #1"]),
+        ("design,timeout,max\ntree,1,5\nstar,1,6\n", ["table tree #1", "table star #1"]),
+        ("timeout,max,engine\n1,5,real\n1,6,simulated\n", ["table real #1", "table simulated #1"]),
+        ("timeout,max,fast\n1,5,yes\n1,6,no\n", ["table #1", "table #2"]),
+        ("topology,timeout,max\ntotal,1,5\ngrid,1,6\nAverage,1,5.5\n", ["table total #1", "table grid #1"]),
+    ] {
+        assert_eq!(series(text), expected, "{text}");
+    }
+    let notes = table("|timeout|max|\n|1|5|\n|2|6|\n\n|Fanout|msgs/op|\n|2|10|\n").notes;
+    assert_eq!(notes[1], "left out: the table at line 5 (other headings)");
+}
+
+#[test]
+fn the_axis_is_the_first_parameter() {
+    let axis = table("retry_ms,branch,median\n100,2,767\n100,4,602\n200,2,1335\n200,4,1004\n").axis;
+    assert_eq!(axis, Some(Parameter::User("retry".to_owned())));
+    assert_eq!(table("branch,timeout,median\n2,100,767\n4,100,602\n2,200,900\n4,200,800\n").axis, None);
+}
+
+#[test]
+fn impossible_readings_are_refused_with_their_line() {
+    for (text, said) in [
+        (
+            "timeout,median,max\n100,450,800\n200,650,600\n",
+            "line 3: the max, 600 ms, is below the median, 650 ms",
+        ),
+        (
+            "timeout,median,max (s)\n100,450,800\n200,650,900\n",
+            "line 2, column \"max (s)\": \"800\" would be 800 s",
+        ),
+        (
+            "timeout   msgs/op   median\n100       20        450\n200                 650\n",
+            "line 3 lacks a cell",
+        ),
+        (
+            "timeout   msgs/op   median\n200                 650\n100       20        450\n",
+            "line 2 lacks a cell",
+        ),
+        ("timeout;msgs/op;max\n100;20.1;800\n200;12.4;1.200\n", "line 3, column \"max\": \"1.200\" may be"),
+        ("Metric|100ms|200ms\nmedian|450|650\nmax|800|600\n", "line 3: the max, 600 ms, is below"),
+        ("Metric|100ms|200ms\nmedian|450\nmax|800|900\n", "line 2 lacks a cell"),
+        ("Metric|100|200\nmedian|450|650\nmax|800|900\n", "no parameter with several numbers"),
+    ] {
+        assert!(error(text).contains(said), "{text}: {}", error(text));
+    }
+}
+
+/// The timeout, msgs/op, bytes/op, median and max of a run. Times are in ms.
+type Figures = [f64; 5];
+
+/// How a person may type a table.
+#[derive(Clone, Debug)]
+struct Layout {
+    delimiter: &'static str,
+    order: Vec<usize>,
+    spelling: usize,
+    /// Where times are in seconds: 0 for nowhere, 1 for the headings, 2 for the cells.
+    seconds: u8,
+    has_decimal_comma: bool,
+    groups_thousands: bool,
+    is_transposed: bool,
+    has_prose: bool,
+    /// A cell that is left empty, by its position among those of the metrics.
+    gap: Option<usize>,
+}
+
+impl Layout {
+    fn heading(&self, column: usize) -> String {
+        const SPELLINGS: [[&str; 5]; 3] = [
+            ["timeout", "msgs/op", "bytes/op", "median", "max"],
+            [
+                "Batch interval",
+                "Messages per operation (< 20)",
+                "Bytes per op",
+                "p50 latency",
+                "Max latency (<2s)",
+            ],
+            ["T", "msgs-per-op", "bytes-per-op", "0.5", "1"],
+        ];
+        let unit = if self.seconds == 1 && is_time(column) { " (s)" } else { "" };
+        format!("{}{unit}", SPELLINGS[self.spelling][column])
+    }
+
+    fn cell(&self, column: usize, value: f64) -> String {
+        let in_seconds = self.seconds > 0 && is_time(column);
+        let mut text = if in_seconds { value / 1e3 } else { value }.to_string();
+        if self.groups_thousands && !text.contains('.') && text.len() > 3 {
+            text.insert(text.len() - 3, ',');
+        }
+        if self.has_decimal_comma {
+            text = text.chars().map(|c| if c.is_ascii_digit() { c } else { number::other_mark(c) }).collect();
+        }
+        text + if self.seconds == 2 && in_seconds { "s" } else { "" }
+    }
+
+    fn table(&self, runs: &[Figures]) -> String {
+        let columns = || std::iter::once(0).chain(self.order.iter().copied());
+        let mut rows: Vec<Vec<String>> = vec![columns().map(|column| self.heading(column)).collect()];
+        rows.extend(runs.iter().map(|run| columns().map(|column| self.cell(column, run[column])).collect()));
+        if let Some(gap) = self.gap {
+            rows[1 + gap / 4 % runs.len()][1 + gap % 4].clear();
+        }
+        if self.is_transposed {
+            rows = (0..5).map(|column| rows.iter().map(|row| row[column].clone()).collect()).collect();
+        }
+        let line = |row: &Vec<String>| match self.delimiter {
+            "|" => format!("| {} |\n", row.join(" | ")),
+            " " => row.iter().map(|cell| format!("{cell:34}")).collect::<String>() + "\n",
+            "," => format!("\"{}\"\n", row.join("\",\"")),
+            other => row.join(other) + "\n",
+        };
+        rows.iter().map(line).collect()
+    }
+}
+
+fn is_time(column: usize) -> bool {
+    !(1..=2).contains(&column)
+}
+
+prop_compose! {
+    fn layouts()(
+        delimiter in prop::sample::select(&["|", ",", ";", "\t", " "][..]),
+        order in Just(vec![1, 2]).prop_shuffle(),
+        latencies_first in any::<bool>(),
+        spelling in 0..3_usize,
+        seconds in 0..3_u8,
+        [has_decimal_comma, groups_thousands, is_transposed, has_prose] in any::<[bool; 4]>(),
+        gap in prop::option::weighted(0.2, 0..24_usize),
+    ) -> Layout {
+        let order = if latencies_first { [&[3, 4], &order[..]] } else { [&order[..], &[3, 4]] }.concat();
+        Layout { delimiter, order, spelling, seconds, has_decimal_comma, groups_thousands, is_transposed, has_prose, gap }
+    }
+}
+
+/// Generates the runs of one design.
+fn designs() -> impl Strategy<Value = Vec<Figures>> {
+    let figures = (1..5_000_u32, 20..3_000_u32, 10..4_000_u32, 0..2_000_u32);
+    prop::collection::btree_map(1..40_u32, figures, 2..6).prop_map(|runs| {
+        let run = |(step, (messages, bytes, median, tail)): (u32, (u32, u32, u32, u32))| {
+            [
+                f64::from(50 * step),
+                f64::from(messages) / 100.0,
+                bytes.into(),
+                median.into(),
+                (median + tail).into(),
+            ]
+        };
+        runs.into_iter().map(run).collect()
+    })
+}
+
+proptest! {
+    #![proptest_config(crate::props::config(600))]
+
+    #[test]
+    fn a_table_is_read_exactly_or_refused_with_its_cause(
+        layout in layouts(),
+        designs in prop::collection::vec(designs(), 1..3),
+    ) {
+        let section = |(index, runs): (usize, &Vec<Figures>)| match layout.has_prose {
+            true => format!("## Design {index}\n\nMeasured twice, on 2 laptops.\n\n{}\n", layout.table(runs)),
+            false => layout.table(runs) + "\n",
+        };
+        let text: String = designs.iter().enumerate().map(section).collect();
+        let records = match parse(&text, Path::new("table")) {
+            Ok(table) => table.records,
+            Err(error) => {
+                let error = error.to_string();
+                let is_shifted = layout.gap.is_some() && layout.delimiter == " " && error.contains("lacks a cell");
+                let is_ambiguous = layout.groups_thousands && error.contains(" may be ");
+                prop_assert!(is_shifted || is_ambiguous, "{text}{error}");
+                return Ok(());
+            }
+        };
+        prop_assert_eq!(records.len(), designs.concat().len(), "{}", text);
+        let mut gaps = 0;
+        for (record, typed) in records.iter().zip(designs.concat()) {
+            let ms = |time: Option<Duration>| time.map(milliseconds);
+            let [median, max] = [Quantile::P50, Quantile::Max].map(|quantile| ms(record.latency(quantile)));
+            let read = [ms(record.run.batch_timeout), record.msgs_per_op(), record.bytes_per_op(), median, max];
+            gaps += read.iter().filter(|one| one.is_none()).count();
+            prop_assert!(read.iter().zip(typed).all(|(read, typed)| read.is_none_or(|it| it == typed)), "{text}{read:?}");
+        }
+        prop_assert_eq!(gaps, if layout.gap.is_some() { designs.len() } else { 0 }, "{}", text);
+        let series: HashSet<String> = records.iter().map(RunRecord::series).collect();
+        prop_assert_eq!(series.len(), designs.len(), "{}", text);
+    }
 }
