@@ -38,7 +38,7 @@ impl Jobs {
 
 /// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
 /// cores are busy.
-const MAX_CPU_SHARE: f64 = 2.0 / 3.0;
+const MAX_CPU_SHARE: f64 = 0.75;
 
 /// Returns how many runs fit on `available` cores if each run uses `cores`, clamped to `1..=most`.
 pub(super) fn affordable(cores: f64, available: f64, most: NonZeroUsize) -> NonZeroUsize {

@@ -306,7 +306,11 @@ impl<E: Execute> Scheduler<'_, E> {
         // Nodes use most of their CPU time while clients send operations.
         let used = (self.cpu_before - before).saturating_sub(starts).div_duration_f64(time_limit);
         let was_whole = matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues);
-        match was_whole.then(|| self.pacing.count_usage(used, self.cores)).flatten() {
+        if was_whole {
+            self.pacing.count_usage(used);
+        }
+        // Runs that end together are charged with each other's time, so only a whole wave has the right mean.
+        match self.running.is_empty().then(|| self.pacing.resize(self.cores)).flatten() {
             Some(cost) => events.on(Event::Paced(self.pacing.size(), Pace::Cost(cost))),
             None => Ok(()),
         }

@@ -88,11 +88,14 @@ impl Pacing {
         active.iter().all(may_linger).then_some(latest + 1)
     }
 
-    /// Sizes the waves after a run that has `used` this many cores. Returns the mean of all runs, if the size changes.
-    pub(super) fn count_usage(&mut self, used: f64, cores: usize) -> Option<f64> {
-        let (sum, runs) = self.usage.as_mut()?;
-        (*sum, *runs) = (*sum + used, *runs + 1);
-        let mean = *sum / f64::from(*runs);
+    /// Counts a run that has `used` this many cores.
+    pub(super) fn count_usage(&mut self, used: f64) {
+        self.usage = self.usage.map(|(sum, runs)| (sum + used, runs + 1));
+    }
+
+    /// Sizes the next wave by the mean usage of all runs. Returns that mean if the size changes.
+    pub(super) fn resize(&mut self, cores: usize) -> Option<f64> {
+        let mean = self.usage.filter(|(_, runs)| *runs > 0).map(|(sum, runs)| sum / f64::from(runs))?;
         let size = affordable(mean, cores as f64, self.jobs.most);
         (self.jobs.now.replace(size) != Some(size)).then_some(mean)
     }

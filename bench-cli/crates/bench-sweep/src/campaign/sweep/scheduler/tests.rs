@@ -220,8 +220,8 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
         bench.log.lines
     );
     let of = |cores, available| affordable(cores, available, NonZeroUsize::new(8).unwrap()).get();
-    // Half of two cores: eight cheap runs, three that take a third of a core each, one that takes all.
-    assert_eq!([of(0.0, 2.0), of(0.1, 2.0), of(0.3, 2.0), of(1.9, 2.0)], [8, 8, 3, 1]);
+    // Three quarters of two cores: eight cheap runs, four that take a third of a core each, one that takes all.
+    assert_eq!([of(0.0, 2.0), of(0.1, 2.0), of(0.33, 2.0), of(1.9, 2.0)], [8, 8, 4, 1]);
 }
 
 #[tokio::test(start_paused = true)]
