@@ -102,7 +102,13 @@ impl Delimiter {
                     let (line, start) = fields.position().map_or((1, 0), |at| (at.line(), at.byte()));
                     let rest = text.as_bytes().get(start as usize..).unwrap_or_default();
                     let blank = rest.iter().take_while(|&&byte| byte == b'\n').count();
-                    Row::new(line as usize + blank, fields.iter())
+                    // In a table that is aligned with spaces, a comma is a part of a number.
+                    let first = fields.get(0).unwrap_or_default().trim();
+                    let is_aligned = first.contains("  ") && first.ends_with(|c: char| c.is_ascii_digit());
+                    Row::new(
+                        line as usize + blank,
+                        fields.iter().take(if is_aligned { 1 } else { usize::MAX }),
+                    )
                 };
                 records.map(numbered).collect()
             }

@@ -88,13 +88,21 @@ fn is_transposed<'a>(header: &Row, below: impl Iterator<Item = &'a Row>) -> bool
 /// A table with a row for each metric has no more rows than this.
 const MAX_TRANSPOSED_ROWS: usize = 20;
 
-/// Returns whether `rows` begin with a header. `open` is the table that they may continue.
-fn begin_table(rows: &[Row], delimiter: Delimiter, open: Option<&Table>, is_apart: bool) -> bool {
+/// Returns whether `rows` begin with a header. `open` is the table that they may continue. Its rows are `spacing`
+/// lines apart.
+fn begin_table(
+    rows: &[Row],
+    (delimiter, spacing): (Delimiter, usize),
+    open: Option<&Table>,
+    is_apart: bool,
+) -> bool {
     let (header, is_aligned) = (&rows[0], matches!(delimiter, Delimiter::Blanks(_)));
     let is_data = |row: &&Row| row.numbers() > 0 && row.filled().count() > 1;
     if !header.may_be_header() {
         let is_first = is_apart || open.is_none();
-        let below = rows[1..].iter().take_while(is_data);
+        let near = &rows[1..rows.len().min(1 + MAX_TRANSPOSED_ROWS)];
+        let block = near.chunk_by(|a, b| b.line - a.line <= spacing).next().unwrap_or_default();
+        let below = block.iter().take_while(is_data);
         let heads_columns = header.filled().count() > 1 && Quantity::parse(header.cell(0)).is_none();
         return is_first
             && heads_columns
@@ -123,7 +131,7 @@ fn split(rows: &[Row], delimiter: Delimiter) -> Vec<Table> {
     let (mut tables, mut title, mut follows_text) = (Vec::<Table>::new(), None::<String>, false);
     for (index, row) in rows.iter().enumerate() {
         let is_apart = follows_text || index == 0 || row.line - rows[index - 1].line > spacing;
-        if begin_table(&rows[index..], delimiter, tables.last(), is_apart) {
+        if begin_table(&rows[index..], (delimiter, spacing), tables.last(), is_apart) {
             tables.push(Table { title: title.take(), header: row.clone(), blocks: Vec::new() });
             follows_text = false;
             continue;
