@@ -41,7 +41,9 @@ use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::spec::run::ConfigurationId;
+use crate::stats::distribution::t_quantile;
 use crate::stats::groups::Groups;
+use crate::stats::least_squares::CONFIDENCE;
 
 /// The smallest relative difference, in a parameter or a metric, that is worth searching for.
 const MIN_DIFFERENCE: f64 = 0.01;
@@ -238,6 +240,20 @@ impl Race {
         let one = &self.candidates[index];
         let meets = one.assessed.as_ref().is_some_and(|assessed| assessed.verdict == Verdict::Pass);
         meets && one.records.len() > 1 && !self.is_out(index)
+    }
+
+    /// Returns whether the candidate at `index` is significantly worse than `leader`.
+    fn is_worse(&self, index: usize, leader: usize) -> bool {
+        let (Some(noise), Some(own), Some(best)) = (self.noise, self.mean(index), self.mean(leader)) else {
+            return false;
+        };
+        let runs = |index: usize| self.candidates[index].records.len() as f64;
+        let [own, best] = [own, best].map(|mean| self.metric.above_zero(mean));
+        // The noise is at least the rounding error, even if all repetitions are equal.
+        let resolution = self.metric.resolution() / best / 12_f64.sqrt();
+        let error = noise.relative.max(resolution) * (1.0 / runs(index) + 1.0 / runs(leader)).sqrt();
+        let tail = (1.0 - CONFIDENCE) / self.candidates.len() as f64;
+        (own - best) / best > t_quantile(1.0 - tail, noise.degrees_of_freedom) * error
     }
 
     /// Returns the indices of the candidates that match `wanted`, best mean first.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bench_test::options::value::Value;
 
 use super::{Next, Race};
+use crate::analysis::Metric;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::campaign::tune::space::{Configuration, round_timeout};
 
@@ -57,11 +58,24 @@ impl Race {
 
     /// Returns the best candidate that is expected to meet the limits. The source's own values win a tie.
     pub(super) fn incumbent(&self) -> Option<usize> {
-        let safe = self.ranked(|index| self.is_safe(index));
+        let own = self.ranked(|index| self.is_safe(index) && self.is_own(index)).first().copied();
+        let safe =
+            self.ranked(|index| self.is_safe(index) && own.is_none_or(|own| !self.is_lucky(index, own)));
         let best = *safe.first()?;
         let is_as_good =
             |&own: &usize| self.is_own(own) && self.score(own) * (1.0 - MIN_GAIN) <= self.score(best);
         Some(safe.into_iter().find(is_as_good).unwrap_or(best))
+    }
+
+    /// Returns whether only noise can make a candidate beat `own`: a shorter batch timeout should need more messages.
+    fn is_lucky(&self, index: usize, own: usize) -> bool {
+        let is_shorter = |axis| {
+            self.value(axis, index) < self.value(axis, own)
+                && self.lines(axis).iter().any(|line| line.contains(&index) && line.contains(&own))
+        };
+        self.metric == Metric::MsgsPerOp
+            && self.space.timeout_axis().is_some_and(is_shorter)
+            && !self.is_worse(own, index)
     }
 
     fn runs(&self, index: usize) -> u32 {

@@ -1,8 +1,6 @@
 //! Chooses the next runs when the node runs in process, and so each run costs milliseconds.
 
 use super::{MIN_DIFFERENCE, Next, Race};
-use crate::stats::distribution::t_quantile;
-use crate::stats::least_squares::CONFIDENCE;
 
 /// The minimum number of candidates to repeat in one round, if that many are still undecided.
 const MIN_REPEATED: usize = 4;
@@ -55,19 +53,5 @@ impl Race {
         let field = open.len().div_ceil(2).max(MIN_REPEATED.min(open.len()));
         let more = |index: usize| (2 * runs(index)).clamp(1, most(index));
         open[..field].iter().map(|&index| (index, more(index))).collect()
-    }
-
-    /// Returns whether the candidate at `index` is significantly worse than `leader`.
-    fn is_worse(&self, index: usize, leader: usize) -> bool {
-        let (Some(noise), Some(own), Some(best)) = (self.noise, self.mean(index), self.mean(leader)) else {
-            return false;
-        };
-        let runs = |index: usize| self.candidates[index].records.len() as f64;
-        let [own, best] = [own, best].map(|mean| self.metric.above_zero(mean));
-        // The noise is at least the rounding error, even if all repetitions are equal.
-        let resolution = self.metric.resolution() / best / 12_f64.sqrt();
-        let error = noise.relative.max(resolution) * (1.0 / runs(index) + 1.0 / runs(leader)).sqrt();
-        let tail = (1.0 - CONFIDENCE) / self.candidates.len() as f64;
-        (own - best) / best > t_quantile(1.0 - tail, noise.degrees_of_freedom) * error
     }
 }

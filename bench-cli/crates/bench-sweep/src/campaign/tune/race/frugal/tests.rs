@@ -174,6 +174,19 @@ fn the_value_of_the_source_yields_only_to_a_better_one_or_if_it_fails() {
     assert!((600.0..680.0).contains(&answer(720, go_node)));
 }
 
+#[test]
+fn noisy_messages_do_not_shorten_the_timeout_of_the_source() {
+    for seed in 0..30 {
+        let noisy = |run: RunSpec| {
+            let factor = 1.0 + 0.15 * normal(run.seed.unwrap() + 3);
+            let record = measure(run, go_node, 0.003);
+            let messages = record.msgs_per_op().map(|messages| messages * factor);
+            record.with(|record| record.metrics_mut().msgs_per_op = messages)
+        };
+        assert!(follow(670, 1000 * seed, &noisy).0.unwrap() >= 670.0, "{seed}");
+    }
+}
+
 /// Returns the minimum, median, 90th percentile and maximum.
 fn spread(mut values: Vec<f64>) -> [f64; 4] {
     values.sort_by(f64::total_cmp);
