@@ -143,9 +143,23 @@ impl Purpose<'_> {
             }
         }
         narrow(&[&spaced(letter)]);
-        // These two have the titles "Efficient Broadcast, Part I" and "Part II".
-        if ["3d", "3e"].contains(&challenge) && narrow(&["efficien"]) {
-            narrow(if letter == "d" { &[" 1 ", " i "] } else { &[" 2 ", " ii "] });
+        if ["3d", "3e"].contains(&challenge) {
+            // These two have the titles "Efficient Broadcast, Part I" and "Part II", and one node often solves both.
+            if narrow(&["efficien"]) {
+                narrow(if letter == "d" { &[" 1 ", " i "] } else { &[" 2 ", " ii "] });
+            }
+            narrow(&[" 3 d ", " 3 e "]);
+            // Beside copies of the first three parts, the program without a number is the latest.
+            let has = |program: &PathBuf, part: &str| {
+                spaced(&relative(program, folder).to_string_lossy()).contains(part)
+            };
+            let parts = [" 3 a ", " 3 b ", " 3 c "];
+            let is_later = |program: &&PathBuf| !parts.iter().any(|part| has(program, part));
+            if parts.iter().all(|part| left.iter().any(|program| has(program, part)))
+                && left.iter().any(is_later)
+            {
+                left.retain(is_later);
+            }
         }
         left
     }
@@ -177,6 +191,9 @@ mod tests {
             ("broadcast efficient-broadcast-1 efficient-broadcast-2", "efficient-broadcast-2"),
             ("echo broadcast1 broadcast3", "broadcast1 broadcast3"),
             ("echo 3b-broadcast 3c-broadcast", "3b-broadcast 3c-broadcast"),
+            ("3b-broadcast 3c-broadcast 3d-broadcast", "3d-broadcast"),
+            ("broadcast broadcast-3a broadcast-3b broadcast-3c", "broadcast"),
+            ("broadcast broadcast-3b broadcast-3c", "broadcast broadcast-3b broadcast-3c"),
             ("d.py e.py", "d.py e.py"),
         ] {
             let root = Path::new("/broadcast-3e");
