@@ -123,8 +123,17 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
         ("time.NewTimer(n.batchTimeout).C", [0, 0], "**passed: messages and latency are no worse "),
         ("time.After(2 * n.batchTimeout)", [0, 3], "**FAILED, since my-node is worse: "),
         (&crash.replace("WAIT", WAIT), [1, 3], "**FAILED, since my-node at 400 ms failed in "),
-        // The sweep ends early, since the node ignores the timeout.
-        ("time.After(200 * time.Millisecond)", [0, 4], "**undecided: change is unfinished: "),
+        (
+            "time.After(1500 * time.Millisecond)",
+            [0, 4],
+            "**undecided: base reads its batch timeout, but change has ",
+        ),
+        // The sweep ends early, since the node ignores the timeout, and has no constant in its place.
+        (
+            "time.After(time.Duration(len(os.Args) * (3 << 26)))",
+            [0, 4],
+            "**undecided: change is unfinished: ",
+        ),
     ] {
         fs::write(place.path("repo/main.go"), node.replace(WAIT, wait)).unwrap();
         assert_ends(&shell("rm -rf results/change summary.md"), 0, "");

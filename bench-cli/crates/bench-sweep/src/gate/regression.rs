@@ -57,6 +57,14 @@ fn check_as_written(
     question: (&CompareOptions, &[Limits]),
     checks: &mut Checks,
 ) {
+    let varies = |sweep: &GatedSweep<'_>| sweep.build.source.as_ref().map(|table| !table.vary.is_empty());
+    if (varies(before), varies(after)) == (Some(false), Some(true)) {
+        let (before, after) = (&before.name, &after.name);
+        let missing = format!(
+            "{before} reads its batch timeout, but {after} has a constant, which the sweep overwrote"
+        );
+        return checks.doubt(missing, []);
+    }
     let Some(change) = before.rewritten_in(after) else { return };
     let (old, mut new) = (before.own_runs(), after.own_runs());
     if let Some((sweep, _)) = [(after, &new), (before, &old)].into_iter().find(|(_, runs)| runs.is_empty()) {
