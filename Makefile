@@ -112,6 +112,10 @@ statistical: ## Run the slow tests: error rates of intervals, compare and tune, 
 	$(CARGO) test --release --locked -p bench-cli --test it -- --ignored statistical:: sweep::large::
 	$(CARGO) test --release --locked -p bench-sweep --lib -- --ignored statistical_
 
+.PHONY: timing
+timing: ## Run the tests with upper limits on real time (needs an idle machine, and Python)
+	$(TEST) --test real_time -- --ignored --test-threads=1 timing_
+
 # A factor on the number of cases of `make test`.
 PROPS_CASES_FACTOR ?= 20
 # Chosen at random. To repeat a failure, pass the printed seed: `make props PROPTEST_RNG_SEED=…`.

@@ -194,10 +194,10 @@ pub fn is_running(pid: &str) -> bool {
     !state.trim().is_empty() && !state.trim().starts_with('Z')
 }
 
-/// Waits up to 5 s for a process to exit.
+/// Waits for a process to exit. The limit is far below the time for which the nodes of these tests sleep.
 pub fn is_gone_soon(pid: &str) -> bool {
     let begin = Instant::now();
-    while begin.elapsed() < Duration::from_secs(5) {
+    while begin.elapsed() < Duration::from_secs(60) {
         if !is_running(pid) {
             return true;
         }

@@ -1,8 +1,9 @@
-//! Tests that depend on wall-clock time: timer precision, the duration of a run, and how soon the processes of
-//! a killed run exit.
+//! Tests of runs in real time.
 //!
-//! They are a separate binary because cargo runs test binaries one after the other. Next to the simulations
-//! of `it`, which use every core, they would measure the load instead of the runner.
+//! No verdict of `make test` depends on the machine's speed, beyond the protocol's timeouts of 5 and 10 s for a reply.
+//! Upper limits on time are in the tests named `timing_…`, which `make timing` runs.
+//!
+//! They are a separate binary because cargo runs test binaries one after the other, so no simulation runs beside them.
 
 // A test that cannot continue should panic.
 #![allow(clippy::unwrap_used)]
@@ -17,13 +18,3 @@ mod sweep;
 mod sweep_leaks;
 mod test;
 mod tune;
-
-use std::panic::{RefUnwindSafe, catch_unwind};
-
-/// Runs a test with upper limits on real time. A busy machine only adds time, so the test is tried three times, and
-/// fails if it fails in all.
-fn best_of_three(test: impl Fn() + RefUnwindSafe) {
-    if (0..2).all(|_| catch_unwind(&test).is_err()) {
-        test();
-    }
-}

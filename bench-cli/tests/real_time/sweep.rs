@@ -11,10 +11,9 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::best_of_three;
 use crate::common::tool::{Tool, has};
 use crate::common::{
-    Place, Started, bench_cli, fixture_node, fixtures, is_gone_soon, kill, program, start, start_stuck_sweep,
+    Place, Started, fixture_node, fixtures, is_gone_soon, kill, program, start, start_stuck_sweep,
     start_test, stderr, stdout,
 };
 
@@ -40,11 +39,21 @@ const NODES: [(&str, i32, Option<&str>); 16] = [
 ];
 
 fn start_sweep(bin: &Path) -> Started {
+    start_sweep_for(bin, "1s")
+}
+
+fn start_sweep_for(bin: &Path, time_limit: &str) -> Started {
     let bin = bin.display().to_string();
     // The seed is fixed because one run in a thousand has no broadcast among its ten operations.
-    let flags = "--engine embedded --batch-timeouts 50 --repetitions 1 --node-count 1 --rate 10 --time-limit 1s \
+    let flags = "--engine embedded --batch-timeouts 50 --repetitions 1 --node-count 1 --rate 10 \
                  --latency 5ms --recovery 1s --seed 1 --out out";
-    start(&[&["sweep", "--bin", &bin][..], &flags.split_whitespace().collect::<Vec<_>>()].concat())
+    start(
+        &[
+            &["sweep", "--bin", &bin, "--time-limit", time_limit][..],
+            &flags.split_whitespace().collect::<Vec<_>>(),
+        ]
+        .concat(),
+    )
 }
 
 /// Reads the sweep's only row, as a map from column to cell.
@@ -125,77 +134,90 @@ fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     let bin = folder.path().join("endless");
     let mut text =
         fs::read_to_string(fixture_node("cat")).expect("a node").replace("exec cat >/dev/null", "");
-    // One line of 140 MB; the limit is 128 MiB.
+    // One line of 140 MB; the limit is 128 MiB. It ends the run, however long it takes to write.
     text.push_str("head -c 140000000 /dev/zero | tr '\\0' x\nexec cat >/dev/null\n");
     program(&bin, &text);
-    let (output, _) = start_test(&bin, &["--node-count", "1", "--time-limit", "5"]).finish();
+    let (output, _) = start_test(&bin, &["--node-count", "1", "--time-limit", "600"]).finish();
     assert_eq!(output.status.code(), Some(253), "{}", stdout(&output));
     assert!(
         stdout(&output).contains("this runner cannot continue: node n0 wrote a line of more than 128 MiB")
     );
-    let (output, folder) = start_sweep(&bin).finish();
+    let (output, folder) = start_sweep_for(&bin, "600s").finish();
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let row = row(&folder);
     assert_eq!(row["status"], "runner-failed");
     assert!(row["reason"].contains("128 MiB"), "{row:?}");
 }
 
-/// CPU-bound nodes would inflate each other's latencies, so they run one at a time.
-#[test]
-fn the_first_run_decides_how_many_run_in_parallel() {
-    if !has(Tool::Python) {
-        return;
-    }
-    best_of_three(|| {
-        let batching = fixtures().join("nodes/batching.py");
-        let busy = format!(
-            "#!/usr/bin/env python3\nimport threading\n\
+/// Sweeps a cheap node and one that keeps a core busy. Returns for each the cores of a run, and the size of a wave.
+fn paces() -> [(f64, usize); 2] {
+    let batching = fixtures().join("nodes/batching.py");
+    let busy = format!(
+        "#!/usr/bin/env python3\nimport threading\n\
          threading.Thread(target=lambda: [None for _ in iter(int, 1)], daemon=True).start()\n\
          exec(open({batching:?}).read())\n"
-        );
-        for (name, text, said) in [
-            ("busy", busy, "cores: 1 at a time from now on; --jobs sets another number"),
-            ("cheap", format!("#!/bin/sh\nexec {batching:?}\n"), "at a time from now on"),
-        ] {
-            let place = tempfile::tempdir().unwrap();
-            program(&place.path().join(name), &text);
-            let mut sweep = bench_cli();
-            sweep.args(
-                "sweep --no-plots --engine embedded --out out --batch-timeouts 50,100 --repetitions 1"
-                    .split(' '),
-            );
-            sweep.args("--node-count 4 --rate 5 --time-limit 3s --recovery 1s --bin".split(' ')).arg(name);
-            let output = sweep.current_dir(place.path()).output().unwrap();
-            let shown = stderr(&output);
-            assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
-            let line = shown.lines().find(|line| line.starts_with("a run takes ")).unwrap();
-            assert!(line.ends_with(said) || name == "cheap" && line.contains(said), "{line}");
-            assert_eq!(line.contains(": 1 at a time"), name == "busy", "{line}");
-        }
-    });
+    );
+    [format!("#!/bin/sh\nexec {batching:?}\n"), busy].map(|text| {
+        let place = Place::new();
+        program(&place.path("node"), &text);
+        let flags = "sweep --engine embedded --out out --batch-timeouts 50,100 --repetitions 1 --node-count 4 --rate 5 \
+                     --time-limit 3s --recovery 1s --bin node";
+        let shown = stderr(&place.bench(&flags.split_whitespace().collect::<Vec<_>>()).output().unwrap());
+        assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
+        let line = shown.lines().find_map(|line| line.strip_prefix("a run takes ")).expect(&shown);
+        let pace = line.strip_suffix(" at a time from now on; --jobs sets another number").expect(line);
+        let (cores, jobs) = pace.split_once(" cores: ").unwrap();
+        (cores.parse().unwrap(), jobs.parse().unwrap())
+    })
+}
+
+/// CPU-bound nodes would inflate each other's latencies, so fewer of them run at a time.
+#[test]
+fn the_cost_of_a_run_decides_how_many_run_in_parallel() {
+    if has(Tool::Python) {
+        let [cheap, busy] = paces();
+        assert!(cheap.0 < busy.0 && cheap.1 >= busy.1, "{cheap:?} {busy:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs an idle machine: make timing"]
+fn timing_busy_nodes_get_the_cores_that_they_use() {
+    let [cheap, busy] = paces();
+    assert!(cheap.1 > 1 && busy.1 <= (bench_test::parallel::cores().get() / 4).max(1), "{cheap:?} {busy:?}");
+}
+
+/// Sends two signals to a sweep whose node ignores SIGTERM. Returns how long the sweep took after the second.
+fn signal_twice(first: &str, second: &str) -> Duration {
+    let place = Place::new();
+    let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
+    let pid = sweep.id().to_string();
+    kill(first, &pid);
+    let mut said = BufReader::new(sweep.stderr.take().unwrap());
+    let mut line = String::new();
+    while !line.contains("press Ctrl-C again to quit now") {
+        line.clear();
+        assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
+    }
+    let begin = Instant::now();
+    kill(second, &pid);
+    assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
+    let took = begin.elapsed();
+    assert!(is_gone_soon(&node), "{first} {second}");
+    assert_eq!(place.records().len(), 1);
+    // After one signal alone, the sweep would wait for the node, and then write its summary.
+    assert!(!place.path("out/summary.md").exists(), "{first} {second}");
+    took
 }
 
 #[test]
 fn a_second_signal_stops_nodes_that_do_not_end_at_the_first() {
-    best_of_three(|| {
-        for (first, second) in [("INT", "INT"), ("TERM", "HUP")] {
-            let place = Place::new();
-            let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
-            let pid = sweep.id().to_string();
-            kill(first, &pid);
-            let mut said = BufReader::new(sweep.stderr.take().unwrap());
-            let mut line = String::new();
-            while !line.contains("press Ctrl-C again to quit now") {
-                line.clear();
-                assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
-            }
-            // Without the second signal, the sweep would wait 5 s for the node, which ignores SIGTERM.
-            let begin = Instant::now();
-            kill(second, &pid);
-            assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
-            assert!(begin.elapsed() < Duration::from_secs(4), "it took {:?}", begin.elapsed());
-            assert!(is_gone_soon(&node), "{first} {second}");
-            assert_eq!(place.records().len(), 1);
-        }
-    });
+    signal_twice("INT", "INT");
+    signal_twice("TERM", "HUP");
+}
+
+#[test]
+#[ignore = "needs an idle machine: make timing"]
+fn timing_a_second_signal_does_not_wait_for_the_node() {
+    assert!(signal_twice("INT", "INT") < Duration::from_secs(4));
 }

@@ -11,12 +11,11 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use bench_harness::edn::Value;
-use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::best_of_three;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, built_node, copy_program, fixtures, program};
+use crate::common::{bench_cli, built_node, copy_program, fixture_node, fixtures, is_gone_soon, program};
 
 /// A running test and its temporary working directory.
 struct Started {
@@ -160,7 +159,8 @@ fn the_runner_raises_its_soft_limit_on_open_files() {
     let run = |limit: &str, status: i32| {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let bin = directory.path().join("node.sh");
-        program(&bin, "#!/bin/sh\nsleep 5\nexit 3\n");
+        // `init` is sent once all nodes are launched.
+        program(&bin, "#!/bin/sh\nread -r init\nexit 3\n");
         let output = Command::new("sh")
             .args(["-c", &format!("ulimit {limit} 64; exec \"$0\" \"$@\"")])
             .arg(env!("CARGO_BIN_EXE_bench-cli"))
@@ -181,37 +181,55 @@ fn the_runner_raises_its_soft_limit_on_open_files() {
     assert!(refused.contains("allow more files") && !refused.contains("--bin must name"), "{refused}");
 }
 
-/// The run must take 1 s of operations and 10 s of recovery, and little more.
+/// The times of a run of the bundled node with 1 s of operations and 10 s of recovery.
+#[derive(Debug)]
+struct Timing {
+    took: Duration,
+    set_up: Duration,
+    /// The mean and the longest wait of a request, each behind at most one message with a latency of 100 ms.
+    request_delay: [Duration; 2],
+    max_lateness: Duration,
+}
+
+fn time_a_run() -> Timing {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let node = built_node();
+    assert!(node.exists(), "{} is missing: cargo build", node.display());
+    let began = Instant::now();
+    let flags = ["--rate", "100", "--time-limit", "1", "--latency", "100", "--seed", "1"];
+    let (output, directory) = start_bin(directory, &node, 25, &flags).finish();
+    let took = began.elapsed();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    let measured = fs::read_to_string(store(&directory, "embedded.edn")).expect("what the runner measured");
+    let measured = bench_harness::edn::parse(&measured).expect("EDN");
+    let micros = |path: &[&str]| {
+        let micros = measured.at(path).and_then(Value::as_int).expect("a number");
+        Duration::from_micros(u64::try_from(micros).expect("at least 0"))
+    };
+    Timing {
+        took,
+        set_up: micros(&[":set-up-us"]),
+        request_delay: [":mean", ":max"].map(|key| micros(&[":request-delay-us", key])),
+        max_lateness: micros(&[":timer-lateness-us", ":max"]),
+    }
+}
+
 #[test]
-fn a_run_starts_at_once_and_takes_no_longer_than_it_must() {
-    best_of_three(|| {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        let node = built_node();
-        assert!(node.exists(), "{} is missing: cargo build", node.display());
-        let began = Instant::now();
-        let flags = ["--rate", "100", "--time-limit", "1", "--latency", "100", "--seed", "1"];
-        let (output, directory) = start_bin(directory, &node, 25, &flags).finish();
-        let took = began.elapsed();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-        let measured =
-            fs::read_to_string(store(&directory, "embedded.edn")).expect("what the runner measured");
-        let measured = bench_harness::edn::parse(&measured).expect("EDN");
-        let micros = |path: &[&str]| {
-            let micros = measured.at(path).and_then(Value::as_int).expect("a number");
-            Duration::from_micros(u64::try_from(micros).expect("at least 0"))
-        };
-        let set_up = micros(&[":set-up-us"]);
-        // On any machine, a request waits behind at most one message, whose delivery is up to 10 ms late.
-        let [mean, max] = [":mean", ":max"].map(|key| micros(&[":request-delay-us", key]));
-        assert!(mean > Duration::from_millis(1) && mean < max, "{mean:?}, {max:?}");
-        assert!((Duration::from_millis(50)..=Duration::from_millis(110)).contains(&max), "{max:?}");
-        // Set-up takes 0.1 s on an idle machine; the limit allows for a busy one.
-        println!("set up in {set_up:?}; the run took {took:?}");
-        assert!(set_up < Duration::from_secs(2), "set up in {set_up:?}");
-        let eleven = Duration::from_secs(11);
-        assert!(took >= eleven, "{took:?}");
-        assert!(took - set_up < eleven + Duration::from_secs(1), "{took:?}, of which {set_up:?} to set up");
-    });
+fn a_run_takes_its_time_and_requests_wait_behind_one_message() {
+    let timing @ Timing { took, set_up, request_delay: [mean, max], max_lateness } = time_a_run();
+    assert!(took >= set_up + Duration::from_secs(11), "{timing:?}");
+    assert!(mean > Duration::from_millis(1) && mean < max, "{timing:?}");
+    // Both the message and the request may be late.
+    let longest = Duration::from_millis(110) + 2 * max_lateness;
+    assert!((Duration::from_millis(50)..=longest).contains(&max), "{timing:?}");
+}
+
+#[test]
+#[ignore = "needs an idle machine: make timing"]
+fn timing_a_run_starts_at_once_and_takes_no_longer_than_it_must() {
+    let timing @ Timing { took, set_up, request_delay: [_, max], .. } = time_a_run();
+    assert!(set_up < Duration::from_secs(2) && took - set_up < Duration::from_secs(12), "{timing:?}");
+    assert!(max <= Duration::from_millis(110), "{timing:?}");
 }
 
 /// A node that sends to all nodes as soon as it starts.
@@ -274,18 +292,8 @@ fn signals_end_a_run_and_leave_nothing_behind() {
     }
 }
 
-/// Waits up to a second for a process to exit. A zombie counts as gone, since its new parent may reap it
-/// late.
 fn is_gone(pid: Pid) -> bool {
-    let state = || fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
-    let begin = Instant::now();
-    while begin.elapsed() < Duration::from_secs(1) {
-        if test_kill_process(pid).is_err() || state().contains(") Z") {
-            return true;
-        }
-        std::thread::yield_now();
-    }
-    false
+    is_gone_soon(&pid.as_raw_nonzero().to_string())
 }
 
 /// Starts a run of [`NODE_WITH_CHILD`], and waits until operations begin.
@@ -328,52 +336,66 @@ fn a_run_that_is_killed_leaves_nothing_behind() {
     }
 }
 
-/// A shell command that precedes a correct node, the exit status, and a text on stdout.
+/// The script of a node, the exit status, and a text on stdout. `$1` is a correct node.
+///
+/// How long a flood takes depends on the machine, so none delays a reply. One that is harmless ends by creating `$2`.
 const HOSTILE: &[(&str, i32, &str)] = &[
-    ("head -c 30000000 /dev/zero >&2", 0, "Everything looks good!"),
-    ("yes 'all work and no play' | head -c 5000000 >&2", 0, "Everything looks good!"),
-    (r"printf '\377\376{}\n'", 255, "which was not well-formed JSON"),
-    ("yes 'all work and no play' | head -c 5000000", 255, "which was not well-formed JSON"),
-    ("head -c 300000000 /dev/zero", 253, "wrote a line of more than 128 MiB"),
+    (r#"(head -c 30000000 /dev/zero >&2; : >"$2") & exec python3 "$1""#, 0, "Everything looks good!"),
+    (
+        r#"(yes 'all work and no play' | head -c 5000000 >&2; : >"$2") & exec python3 "$1""#,
+        0,
+        "Everything looks good!",
+    ),
+    (r#"printf '\377\376{}\n'; exec python3 "$1""#, 255, "which was not well-formed JSON"),
+    (
+        r#"yes 'all work and no play' | head -c 5000000; exec python3 "$1""#,
+        255,
+        "which was not well-formed JSON",
+    ),
+    ("SET_UP; head -c 300000000 /dev/zero; sleep 1000", 253, "wrote a line of more than 128 MiB"),
     ("exec 0<&- 1>&-; sleep 1000", 255, "expected node n0 to respond to init"),
 ];
+
+/// Runs a node of [`HOSTILE`] for `seconds`. Returns what was printed, and whether a harmless flood has ended.
+fn run_hostile(script: &str, seconds: u32) -> (Output, bool) {
+    let directory = tempfile::Builder::new().prefix("où 测试 ").tempdir().expect("a directory");
+    let (bin, flooded) = (directory.path().join("my node.sh"), directory.path().join("flooded"));
+    let cat = fs::read_to_string(fixture_node("cat")).expect("a node");
+    let set_up = cat.replace("exec cat >/dev/null", ":");
+    program(&bin, &format!("#!/bin/sh\n{}\n", script.replace("SET_UP", set_up.trim_end())));
+    // Limits the address space, in kB, on systems that support it.
+    let output = Command::new("sh")
+        .args(["-c", "ulimit -v 700000 2>/dev/null; exec \"$0\" \"$@\""])
+        .arg(env!("CARGO_BIN_EXE_bench-cli"))
+        .args("test --real-time -w broadcast --node-count 1 --recovery 1 --rate 20 --time-limit".split(' '))
+        .args([&seconds.to_string(), "--bin"])
+        .args([bin, "--".into(), fixture_node("node.py"), flooded.clone()])
+        .current_dir(directory.path())
+        .stdin(Stdio::null())
+        .output()
+        .expect("a finished run");
+    (output, flooded.exists())
+}
 
 #[test]
 fn hostile_output_is_reported_within_bounded_memory() {
     if !has(Tool::Python) {
         return;
     }
-    let script = fixtures().join("nodes/node.py");
-    let script = script.to_str().expect("a path in UTF-8");
-    let start = |(manner, ..): &(&str, i32, &str)| {
-        let directory = tempfile::Builder::new().prefix("où 测试 ").tempdir().expect("a directory");
-        let bin = directory.path().join("my node.sh");
-        program(&bin, &format!("#!/bin/sh\n{manner}\nexec python3 \"$1\"\n"));
-        // Limits the address space, in kB, on systems that support it.
-        let child = Command::new("sh")
-            .args(["-c", "ulimit -v 700000 2>/dev/null; exec \"$0\" \"$@\""])
-            .arg(env!("CARGO_BIN_EXE_bench-cli"))
-            .args(
-                "test --real-time -w broadcast --node-count 1 --time-limit 1 --recovery 1 --rate 20 --bin"
-                    .split(' '),
-            )
-            .arg(&bin)
-            .args(["--", script])
-            .current_dir(directory.path())
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("a started run");
-        Started { directory, child }
+    let check = |&(script, status, said): &(&str, i32, &str)| {
+        // A run that must be aborted does not reach its time limit.
+        for seconds in if status == 0 { &[1, 8, 64][..] } else { &[600] } {
+            let (output, has_flooded) = run_hostile(script, *seconds);
+            let stdout = String::from_utf8_lossy(&output.stdout);
+            let shown: String = stdout.chars().take(3000).collect();
+            assert_eq!(output.status.code(), Some(status), "{script}: {shown}");
+            assert!(stdout.contains(said), "{script} should say {said:?}: {shown}");
+            assert!(stdout.len() < 100_000, "{script}: {} bytes on the terminal", stdout.len());
+            if status != 0 || has_flooded {
+                return;
+            }
+        }
+        panic!("{script}: the runner does not read the flood");
     };
-    let runs: Vec<Started> = HOSTILE.iter().map(start).collect();
-    for (run, (manner, status, said)) in runs.into_iter().zip(HOSTILE) {
-        let (output, _directory) = run.finish();
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        let shown: String = stdout.chars().take(3000).collect();
-        assert_eq!(output.status.code(), Some(*status), "{manner}: {shown}");
-        assert!(stdout.contains(said), "{manner} should say {said:?}: {shown}");
-        assert!(stdout.len() < 100_000, "{manner}: {} bytes on the terminal", stdout.len());
-    }
+    std::thread::scope(|scope| HOSTILE.iter().for_each(|case| drop(scope.spawn(|| check(case)))));
 }
