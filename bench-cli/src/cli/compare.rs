@@ -167,6 +167,8 @@ pub(super) fn report(
     for later in &gated[1..] {
         gated[0]
             .rewritten_in(later)
+            // `plot` mostly draws different designs.
+            .filter(|_| combined.is_none() || args.fail_on_regression)
             .into_iter()
             .chain(gated[0].other_date_in(later))
             .for_each(|note| errln!("note: {note}"));

@@ -99,12 +99,21 @@ fn fits(conclusions: &Conclusions<'_>) -> Vec<String> {
     let (lines, more) = headlines::lines(conclusions);
     let mut text = Vec::new();
     for Lines { series, equations, cause } in lines {
-        let of = if conclusions.curves().len() > 1 { format!(", {series}") } else { String::new() };
+        let of = match shared_node(conclusions).and_then(|node| series.strip_prefix(&node)) {
+            Some(rest) => rest.to_owned(),
+            None => format!(", {series}"),
+        };
         text.extend(equations.iter().map(|equation| format!("fit{of}: {equation}")));
         text.extend(cause.map(|cause| format!("why{of}: {cause}")));
     }
     text.extend(more);
     text
+}
+
+/// Returns the name of the node, if all series have the same.
+fn shared_node(conclusions: &Conclusions<'_>) -> Option<String> {
+    let mut nodes = conclusions.series().iter().map(|series| series.records[0].series());
+    nodes.next().filter(|first| nodes.all(|node| node == *first))
 }
 
 /// Returns the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
@@ -186,7 +195,7 @@ mod tests {
     fn the_recommended_row_is_shown_with_the_same_figure() {
         let text = shown(&grid(&[5], &(1..=38).map(|step| 10 * step).collect::<Vec<_>>()));
         assert!(
-            text.contains("3d at 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"),
+            text.contains("3d with 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"),
             "{text}"
         );
         assert!(text.lines().any(|row| row.split_whitespace().take(3).eq(["hub", "300", "1.05"])), "{text}");

@@ -23,7 +23,11 @@ pub(crate) fn split_parameters(sheet: &mut Sheet, series: &[Series<'_>]) {
 
 /// Removes the least important columns until the table fits in `width` characters.
 pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
-    for title in ["p99", "busiest", "p95", "bytes/op"] {
+    for title in ["p99", "busiest", "p95", "series", "bytes/op"] {
+        // One node needs no name.
+        if title == "series" && sheet.rows.iter().any(|row| row[0] != sheet.rows[0][0]) {
+            continue;
+        }
         if sheet.text(0, usize::MAX).lines().any(|line| line.chars().count() > width) {
             sheet.remove(title);
         }

@@ -92,7 +92,7 @@ pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
 /// # Errors
 /// If no run is ok.
 pub fn latency_plot(content: Content<'_>) -> anyhow::Result<String> {
-    latency::render(content, of_series(content.series, &[]).curves())
+    latency::render(content, of_series(content.series, content.limits).curves())
 }
 
 pub(crate) fn heat_map_plot(content: Content<'_>) -> anyhow::Result<String> {

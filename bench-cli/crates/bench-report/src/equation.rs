@@ -85,8 +85,13 @@ fn rounded(value: f64, margin: f64, max_step: f64) -> String {
 /// Returns what limits a line: the range that it was fitted on if that leaves out runs, and its [`Caveat`].
 pub(crate) fn caveats(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Vec<String> {
     let caveat = Caveat::of(series, quantile, fit).map(|caveat| caveat.with_advice(series));
-    let range = || format!("fitted on {} {}", range(fit), series.axis_unit()).trim_end().to_owned();
-    (fit.left_out() > 0).then(range).into_iter().chain(caveat).collect()
+    fitted_range(series, fit).into_iter().chain(caveat).collect()
+}
+
+/// Names the range that a line was fitted on, if that leaves out runs.
+pub(crate) fn fitted_range(series: &Series<'_>, fit: &Fit) -> Option<String> {
+    (fit.left_out() > 0)
+        .then(|| format!("fitted on {} {}", range(fit), series.axis_unit()).trim_end().to_owned())
 }
 
 /// Formats the fitted range without a unit. The ends are not rounded, since a parameter may be a fraction.

@@ -147,7 +147,7 @@ mod tests {
         records[0].measured.timer_p99 = Some(std::time::Duration::from_millis(5));
         records[0].measured.late = Some(true);
         let said = summary(Sweep { records: &records, spec: None, axis: None, limits: &[] });
-        for words in ["- Warning: hub: in 1 of 8 runs", "- Warning: hub, max: the line does not fit; at"] {
+        for words in ["- Warning: hub: in 1 of 8 runs", "- Warning: hub, max: not linear (at"] {
             assert!(said.contains(words), "{words}\n{said}");
         }
     }

@@ -93,13 +93,13 @@ impl Overview<'_> {
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
             let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
                 let [first, other] = best.each_ref().map(|best| best.as_ref().map(configuration));
-                json!({ "limits": key(limits), "label": limits.short(), "settings": settings, "first": first, "other": other })
+                json!({ "limits": key(limits), "label": limits.stored_label(), "settings": settings, "first": first, "other": other })
             });
             let changes = standings.iter().flat_map(|standing| {
                 standing.changes.iter().map(|VerdictChange { configuration, before, after }| {
                     json!({
                         "limits": key(&standing.limits),
-                    "label": standing.limits.short(),
+                    "label": standing.limits.stored_label(),
                         "configuration": configuration,
                         "first": before.to_string(),
                         "other": after.to_string(),

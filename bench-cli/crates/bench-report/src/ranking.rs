@@ -31,7 +31,7 @@ fn heading(ranking: &Ranking<'_>) -> String {
     match (ranking.entries.iter().any(|one| one.verdict.is_some()), ranking.title.as_str()) {
         (true, title) => format!("Best configuration of each sweep for {title}"),
         (false, "") => "Cheapest configuration of each sweep, without limits".to_owned(),
-        (false, title) => format!("Cheapest configuration of each sweep at {title}, without limits"),
+        (false, title) => format!("Cheapest configuration of each sweep with {title}, without limits"),
     }
 }
 

@@ -115,12 +115,18 @@ impl From<Goal> for Limits {
         let bytes = goal.bound(MetricDef::BYTES_PER_OP).map(|limit| format!("{BYTES_IN_NAME}{limit}"));
         let time = |metric| goal.bound(metric).map(|ms| Duration::from_nanos((ms * 1e6).round() as u64));
         Limits {
-            name: interned(format!("{} {}", goal.label(), bytes.unwrap_or_default()).trim()),
+            name: interned(format!("{} {}", released_label(&goal), bytes.unwrap_or_default()).trim()),
             msgs_per_op: goal.bound(MetricDef::MSGS_PER_OP),
             median: time(MetricDef::MEDIAN),
             max: time(MetricDef::MAX),
         }
     }
+}
+
+/// Names the challenge as `Limits::name` and the JSON of `compare` do: `3d at 5 nodes`.
+fn released_label(Goal { challenge, deviations, .. }: &Goal) -> String {
+    let name = challenge.unwrap_or_default();
+    if name.is_empty() || deviations.is_empty() { name.to_owned() } else { format!("{name} at {deviations}") }
 }
 
 /// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
@@ -133,6 +139,13 @@ fn interned(text: &str) -> &'static str {
 }
 
 impl Limits {
+    /// Like [`Limits::short`], in the words that files have.
+    #[doc(hidden)]
+    pub fn stored_label(&self) -> String {
+        let goal = self.goal();
+        goal.title().replacen(&goal.label(), &released_label(&goal), 1)
+    }
+
     #[doc(hidden)]
     #[deprecated(note = "use `bounds`")]
     pub fn figures(&self) -> Vec<(Metric, f64)> {

@@ -106,6 +106,10 @@ impl RunError {
     pub fn of_node(name: &str, error: simtime::Error) -> RunError {
         match error {
             simtime::Error::Start(error) => RunError::Io(error),
+            // If the system lacks simulated time, no node is to blame.
+            simtime::Error::NotSimulated(reason) if simtime::check().is_err() => {
+                RunError::NotSimulated(reason)
+            }
             simtime::Error::NotSimulated(reason) => {
                 RunError::NotSimulated(format!("node {name} cannot run in simulated time: {reason}"))
             }

@@ -159,7 +159,7 @@ pub(super) fn is_last_of_challenge(report: &RunReport, runs_left: u64) -> bool {
 /// thread schedule, so it can miss race conditions.
 pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
     (report.verdict == Verdict::Passed && report.case.config.clock == ClockKind::Simulated)
-        .then(|| format!("Races need soak: {}", report.case.soak_command(&invocation::program())))
+        .then(|| format!("To search for races: {}", report.case.soak_command(&invocation::program())))
 }
 
 /// Returns the run's explanation. If `--bin` was given a whole command instead of a file, returns advice on

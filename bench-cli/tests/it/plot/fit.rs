@@ -26,7 +26,7 @@ fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
     assert!(
-        whole.contains("holds from 400 ms; at 200 ms it gives 535 ms") && !whole.contains("fitted on"),
+        whole.contains("not linear below 400 ms (at 200 ms: measured ") && !whole.contains("fitted on"),
         "{whole}"
     );
     let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());

@@ -7,13 +7,13 @@ fn thresholds_decide_the_exit_status() {
     let place = Place::new();
     for (flags, status, said) in [
         (&["--fail-if", "msgs_per_op > 1000"][..], 0, "passed: msgs_per_op > 1000 holds nowhere"),
-        (&["--fail-if", "msgs_per_op > 0.001"], 3, "FAILED, since msgs_per_op > 0.001 holds:"),
+        (&["--fail-if", "msgs_per_op > 0.001"], 3, "FAILED, since msgs_per_op > 0.001 is true:"),
         (&["--fail-if", "stable_max_ms>1"], 3, " in hub at 400 ms (median of 2 runs)"),
         (&["--fail-if", "every:stable_max_ms > 1"], 3, " in run 2 of hub at 50 ms"),
         (
             &["--fail-if", "msgs_per_op > 1000", "--fail-if", "every:status == ok"],
             3,
-            "FAILED, since every:status == ok holds:",
+            "FAILED, since every:status == ok is true:",
         ),
         (&["--max-latency", "1ms"], 0, "\nmax < 1 ms: no timeout can pass;"),
         (&["--max-latency", "1ms", "--fail-if", "unmet"], 3, "no configuration meets max < 1 ms"),

@@ -52,7 +52,7 @@ impl WorkloadKind {
             || matches!(self, WorkloadKind::GCounter | WorkloadKind::PnCounter | WorkloadKind::Kafka)
     }
 
-    /// Returns whether runs are measured by stable latency, the time until every read returns a value,
+    /// Returns whether runs are measured by stable latency, the time until no read lacks a value,
     /// instead of by operation latency.
     pub fn has_stable_latencies(self) -> bool {
         self == WorkloadKind::Broadcast

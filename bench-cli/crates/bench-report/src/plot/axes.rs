@@ -317,6 +317,13 @@ impl Axes {
         }
     }
 
+    /// Writes the title of an `axis` that these axes have without one, `shift` pixels below its usual place.
+    pub(super) fn write_x_title(&self, canvas: &mut Canvas, axis: &Axis, shift: i32) {
+        let at =
+            (f64::from(self.left + self.width / 2), f64::from(self.top + self.height + shift) + X_LABEL_AREA);
+        canvas.text(at, Pos::new(HPos::Center, VPos::Bottom), &axis.title, TITLE_FONT, INK);
+    }
+
     /// Builds the plotters chart whose plotting area is this rectangle.
     pub(super) fn context(&self, root: Root) -> Result<Context<'_>, DrawError> {
         let (left, below) = (to_units(Y_LABEL_AREA), to_units(X_LABEL_AREA));

@@ -37,7 +37,7 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
         page,
         title: "Distribution of stable latencies",
         subtitle: &[
-            "Share of values visible on all nodes within a given time (median over runs).",
+            "Share of values that no read lacked after a given time (median over runs).",
             "A plateau between two steep parts means that the latencies form two groups.",
             if panels.len() > 1 { "Each panel has its own scale." } else { "" },
         ],

@@ -1,11 +1,14 @@
 //! The legend ("key") of the latency plot. Its entries are the equations of the fitted lines, and they wrap
 //! if the plot is narrow.
 
+use bench_sweep::analysis::advice::Verdict;
+
 use super::canvas::{Canvas, Font, RADIUS, regular, text_width};
 use super::layout;
 use super::legend::sample;
 use super::page::Page;
 use super::style::{INK, Look, MUTED};
+use super::verdicts;
 
 /// Pixels from the left edge of a legend to its text.
 pub(super) const INDENT: i32 = 52;
@@ -19,6 +22,8 @@ pub(super) struct KeyRow {
     remark: String,
     /// Pixels from the start of `text` to that of `remark`.
     remark_offset: i32,
+    /// Further entries of this row, each with its distance from the first in pixels.
+    others: Vec<(i32, KeyRow)>,
 }
 
 #[derive(Clone, Copy)]
@@ -26,6 +31,7 @@ pub(super) enum KeySymbol {
     Curve(Look),
     Hollow,
     Star,
+    Verdict(Verdict),
 }
 
 impl KeyRow {
@@ -34,6 +40,26 @@ impl KeyRow {
     /// Lays out an entry within `width` pixels, on one row if it fits.
     pub(super) fn wrapped(symbol: Option<KeySymbol>, text: &str, remark: &str, width: i32) -> Vec<KeyRow> {
         KeyRow::table(&[regular(14)], &[(symbol, text, remark)], width)
+    }
+
+    /// Lays out short entries on as few rows as `width` allows.
+    pub(super) fn side_by_side<'a>(
+        entries: impl Iterator<Item = (KeySymbol, &'a str)>,
+        width: i32,
+    ) -> Vec<KeyRow> {
+        let (mut rows, mut offset) = (Vec::<KeyRow>::new(), 0);
+        for row in entries.flat_map(|(symbol, text)| KeyRow::wrapped(Some(symbol), text, "", width)) {
+            let own = text_width(&row.text, row.font).ceil() as i32;
+            match rows.last_mut().filter(|_| offset + own <= width) {
+                Some(last) => last.others.push((offset, row)),
+                None => {
+                    offset = 0;
+                    rows.push(row);
+                }
+            }
+            offset += own + INDENT + KeyRow::GAP;
+        }
+        rows
     }
 
     /// Lays out the equation of each curve, and its remark. On a screen they are large, since they are what the plot
@@ -59,7 +85,14 @@ impl KeyRow {
         let beside =
             fonts.iter().copied().find(|&font| f64::from(offset(font)) + remarks <= f64::from(width));
         let (font, remark_offset) = beside.map_or((fonts[fonts.len() - 1], 0), |font| (font, offset(font)));
-        let row = |text: String, remark: String| KeyRow { symbol: None, text, font, remark, remark_offset };
+        let row = |text: String, remark: String| KeyRow {
+            symbol: None,
+            text,
+            font,
+            remark,
+            remark_offset,
+            others: Vec::new(),
+        };
         let rows = |&(symbol, text, remark): &(Option<KeySymbol>, &str, &str)| {
             let mut rows = if beside.is_some() {
                 vec![row(text.to_owned(), remark.to_owned())]
@@ -84,8 +117,12 @@ impl KeyRow {
                 canvas.hollow_marker((f64::from(x + 22), f64::from(y)), Look::solid(MUTED), RADIUS);
             }
             Some(KeySymbol::Star) => canvas.star((f64::from(x + 22), f64::from(y))),
+            Some(KeySymbol::Verdict(verdict)) => {
+                verdicts::symbol(canvas, (f64::from(x + 22), f64::from(y)), verdict)
+            }
             None => {}
         }
+        self.others.iter().for_each(|(offset, row)| row.draw(canvas, (x + offset, y)));
         canvas.write((x + INDENT, y), &self.text, self.font, INK);
         canvas.write((x + INDENT + self.remark_offset, y), &self.remark, regular(13), MUTED);
     }

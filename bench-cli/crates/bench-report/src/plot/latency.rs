@@ -19,9 +19,11 @@ use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::side_by_side;
 use super::style::{self, INK, Look};
+use super::verdicts::Strip;
 pub use crate::compat::latency_plot as draw;
-use crate::equation::{caveats, constant, equation};
+use crate::equation::{constant, equation, fitted_range};
 use bench_harness::plural::count;
+use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
@@ -63,7 +65,7 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
         );
     }
     let panels: Vec<LatencyPanel<'_>> =
-        series.iter().zip(curves).map(|(series, curve)| LatencyPanel::new(series, curve)).collect();
+        series.iter().zip(curves).map(|(series, curve)| LatencyPanel::new(series, curve, content)).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
         bail!(nothing_to_draw(series));
     }
@@ -99,7 +101,8 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
     let keys: Vec<Vec<KeyRow>> =
         panels.iter().map(|panel| panel.key(recommended, &above, (width - INDENT, page))).collect();
     let legend = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
-    let height = legend + chart_height + axes::BELOW;
+    let strip = panels[0].strip.height();
+    let height = legend + chart_height + strip + axes::BELOW;
     let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
     ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
     Ok(layout.draw(size, |canvas, top| {
@@ -117,20 +120,19 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
                 top: top + legend,
                 width: width - axes::LEFT - CHART_RIGHT,
                 height: chart_height,
-                x: x.clone().titled(x_title.as_str()),
+                x: x.clone(),
                 y,
             };
+            axes.write_x_title(canvas, &x.clone().titled(x_title.as_str()), strip);
             let mut chart = Chart::new(canvas, axes);
+            panel.strip.draw_guides(&mut chart);
             limits.iter().for_each(|limit| limit.draw(&mut chart));
             panel.draw_chart(&mut chart, max_points);
             let curves = || panel.curves.iter().map(|curve| &*curve.runs);
             curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
-            // Draw the stars of recommended configurations on the first curve, which shows the maximum
-            // latency, because the limits apply to that latency.
-            let all: Vec<_> =
-                panel.curves.iter().map(|curve| [&curve.runs[..], &curve.further].concat()).collect();
-            let runs: Vec<_> = all.iter().map(|runs| (panel.series, &runs[..])).collect();
-            recommended::mark(&mut chart, recommended, &runs);
+            let all = panel.curves.iter().flat_map(|curve| curve.runs.iter().chain(&curve.further));
+            recommended::avoid_runs(&mut chart, all);
+            panel.strip.draw(&mut chart);
             limits.iter().for_each(|limit| limit.label(&mut chart));
         }
     }))
@@ -163,6 +165,7 @@ struct LatencyPanel<'a> {
     title: String,
     series: &'a Series<'a>,
     curves: Vec<FittedCurve<'a>>,
+    strip: Strip<'a>,
 }
 
 /// One quantile of one series.
@@ -175,7 +178,7 @@ struct FittedCurve<'a> {
 }
 
 impl<'a> LatencyPanel<'a> {
-    fn new(series: &'a Series<'_>, curve: &Curve<'a>) -> LatencyPanel<'a> {
+    fn new(series: &'a Series<'_>, curve: &Curve<'a>, content: Content<'a>) -> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
@@ -188,7 +191,8 @@ impl<'a> LatencyPanel<'a> {
         }
         let curves =
             quantiles.into_iter().map(|quantile| FittedCurve::new(series, quantile, curve)).collect();
-        LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
+        let strip = Strip::new(series, curve, content.limits, content.recommended);
+        LatencyPanel { title: format!("{} ({runs})", series.name), series, curves, strip }
     }
 
     fn draw_chart(&self, chart: &mut Chart<'_>, max_points: usize) {
@@ -208,6 +212,21 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
+    /// Says what limits the lines. They bend together, so that of the lowest quantile with a caveat stands for all.
+    fn remark(&self) -> Option<String> {
+        let lines =
+            || self.curves.iter().rev().filter_map(|curve| Some((curve.quantile, curve.fit.as_ref().ok()?)));
+        let caveat = lines().find_map(|(quantile, fit)| {
+            Some(format!(
+                "{}: {}",
+                quantile.label(),
+                Caveat::of(self.series, quantile, fit)?.with_advice(self.series)
+            ))
+        });
+        let range = lines().find_map(|(_, fit)| fitted_range(self.series, fit));
+        range.into_iter().chain(caveat).reduce(|range, caveat| format!("{range}; {caveat}"))
+    }
+
     /// Lays out the equations within `width` pixels, and names the limits that lie `above` the chart.
     fn key(
         &self,
@@ -218,15 +237,9 @@ impl<'a> LatencyPanel<'a> {
         let mut curves = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
-                Ok(fit) => (
-                    equation(self.series, curve.quantile, fit),
-                    [
-                        vec![format!("R² = {:.4}", fit.line.r_squared)],
-                        caveats(self.series, curve.quantile, fit),
-                    ]
-                    .concat()
-                    .join("; "),
-                ),
+                Ok(fit) => {
+                    (equation(self.series, curve.quantile, fit), format!("R² = {:.4}", fit.line.r_squared))
+                }
                 Err(error) => match constant(self.series, curve.quantile) {
                     Some(text) => (text, String::new()),
                     None => (curve.quantile.label().to_owned(), error.to_string()),
@@ -235,6 +248,7 @@ impl<'a> LatencyPanel<'a> {
             curves.push((curve.look(), text, remark));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
+        rows.extend(self.remark().iter().flat_map(|remark| KeyRow::wrapped(None, "", remark, width)));
         if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
             rows.extend(KeyRow::wrapped(
                 Some(KeySymbol::Hollow),
@@ -254,6 +268,7 @@ impl<'a> LatencyPanel<'a> {
         if let Some(star) = Recommended::entry(recommended, [self.series]) {
             rows.extend(KeyRow::wrapped(Some(KeySymbol::Star), &star.name, "", width));
         }
+        rows.extend(self.strip.key(width));
         if !above.is_empty() {
             let labels: Vec<&str> = above.iter().map(|limit| limit.label.as_str()).collect();
             rows.extend(KeyRow::wrapped(None, "", &format!("above the chart: {}", labels.join("; ")), width));
@@ -283,7 +298,7 @@ impl<'a> FittedCurve<'a> {
         self.fit.iter().flat_map(Fit::holds).map(|part| *part.start()..*part.end())
     }
 
-    /// Returns the other parts of the fitted range.
+    /// Returns the parts of the fitted range in which the line does not hold.
     fn dashed(&self) -> Vec<Range<f64>> {
         let Ok(fit) = &self.fit else { return Vec::new() };
         let starts = [*fit.range().start()].into_iter().chain(self.solid().map(|part| part.end));
@@ -395,7 +410,9 @@ mod tests {
         let svg =
             draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
         assert!(
-            svg.contains("; does not fit; at ") && svg.contains("Dashes mark") && !svg.contains("hollow")
+            svg.matches(": not linear (at ").count() == 1
+                && svg.contains("Dashes mark")
+                && !svg.contains("hollow")
         );
     }
 
@@ -437,6 +454,19 @@ mod tests {
         ] {
             assert!(svg.contains(text), "{text}");
         }
+    }
+
+    #[test]
+    fn the_star_lies_on_the_axis_above_the_verdicts() {
+        let records = swept(|timeout| 3 * timeout);
+        let (series, limits) = (Series::group(&records), &Limits::CHALLENGES[1..]);
+        let recommended = Recommended::all(&series, limits);
+        let svg = draw(Content { limits, recommended: &recommended, ..Content::of(&series) }).unwrap();
+        for text in [">3e<", ">passes<", ">misses a limit, or fails<", ">200 ms for 3e<"] {
+            assert!(svg.contains(text), "{text}");
+        }
+        // Three timeouts pass, and the legend has a sample.
+        assert_eq!(svg.matches(&style::GREEN.to_string()).count(), 4);
     }
 
     #[test]

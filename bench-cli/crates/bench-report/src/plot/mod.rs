@@ -58,6 +58,7 @@ mod shapes;
 mod side_by_side;
 pub mod store;
 pub mod style;
+mod verdicts;
 
 #[doc(hidden)]
 pub use self::figures::Figures;

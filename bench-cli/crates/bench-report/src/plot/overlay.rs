@@ -8,6 +8,7 @@ use super::canvas::{Note, RADIUS};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
+use super::limits::LimitLine;
 use super::page::Page;
 use super::recommended;
 use super::rename::{self, Rename};
@@ -49,7 +50,7 @@ pub fn draw_on(
 
 /// Draws `content`, whose series are those of `sweeps` under their final names.
 pub(super) fn render(
-    Content { series, recommended, page, .. }: Content<'_>,
+    Content { series, limits, recommended, page }: Content<'_>,
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> anyhow::Result<String> {
     let is_measured =
@@ -63,6 +64,8 @@ pub(super) fn render(
     if metrics.is_empty() {
         bail!("there is nothing to draw: no run of these sweeps passed");
     }
+    let lines: Vec<Vec<LimitLine>> =
+        metrics.iter().map(|&metric| LimitLine::all(limits, metric, style::MUTED)).collect();
     let max_points = runs::points_per_group(curves.len() * metrics.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
     let layout = Layout {
@@ -89,23 +92,25 @@ pub(super) fn render(
     Ok(layout.draw((total_width, legend.height() + rows * row_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
         let top = top + legend.height() + CHART_TITLE;
-        for (index, (title, x, y)) in charts(&curves, &metrics).into_iter().enumerate() {
+        for (index, (title, x, y)) in charts(&curves, &metrics, &lines).into_iter().enumerate() {
             let (column, row) = (index as i32 % columns, index as i32 / columns);
             let left = MARGIN + axes::LEFT + column * (MARGIN + axes::LEFT + width);
             let axes = Axes { left, top: top + row * row_height, width, height, x, y };
             layout::chart_title(canvas, (left, axes.top), &title);
             let mut chart = Chart::new(canvas, axes);
+            lines[index].iter().for_each(|line| line.draw(&mut chart));
             for curve in &curves {
                 curve.draw(&mut chart, (index, max_points));
             }
             let runs: Vec<_> = curves.iter().map(|curve| (curve.series, &*curve.charts[index])).collect();
             recommended::mark(&mut chart, recommended, &runs);
+            lines[index].iter().for_each(|line| line.label(&mut chart));
         }
     }))
 }
 
-/// Gives a series the same colour and marker in all sweeps, and a sweep the same line in all series. The first sweep
-/// is dashed, and the last is solid.
+/// Gives a series the same marker in all sweeps, and each a colour of its own. If there are too few colours, a series
+/// keeps its colour too, and dashes tell the sweeps apart: the first is dashed, and the last is solid.
 fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     const EARLIER: [(i32, i32); 4] = [(6, 4), (2, 3), (14, 4), (3, 8)];
     let mut distinct: Vec<&Series<'_>> = Vec::new();
@@ -121,16 +126,30 @@ fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     };
     let all =
         sweeps.iter().enumerate().flat_map(|(index, (_, series))| series.iter().map(move |one| (index, one)));
-    all.map(|(index, series)| look(index, series)).collect()
+    let looks: Vec<Look> = all.map(|(index, series)| look(index, series)).collect();
+    match looks.len() <= style::DESIGNS.len() {
+        true => looks
+            .iter()
+            .zip(style::DESIGNS)
+            .map(|(look, colour)| Look { colour, dash: None, ..*look })
+            .collect(),
+        false => looks,
+    }
 }
 
-/// Returns the title and axes of each chart.
-fn charts(curves: &[SweepCurve<'_>], metrics: &[&MetricDef]) -> Vec<(String, Axis, Axis)> {
+/// Returns the title and axes of each chart, which cover its runs and its `limits`.
+fn charts(
+    curves: &[SweepCurve<'_>],
+    metrics: &[&MetricDef],
+    limits: &[Vec<LimitLine>],
+) -> Vec<(String, Axis, Axis)> {
     let points = |index: usize| curves.iter().flat_map(move |curve| &curve.charts[index]).map(|run| run.at);
+    let values =
+        |index: usize| points(index).map(|at| at.1).chain(limits[index].iter().map(|line| line.value));
     let first = curves[0].series;
     let x = Axis::of_parameter((0..metrics.len()).flat_map(points).map(|at| at.0)).titled(first.axis_title());
     let is_latency = |index: &usize| LATENCIES.contains(&metrics[*index]);
-    let latencies = Axis::spanning((0..metrics.len()).filter(is_latency).flat_map(points).map(|at| at.1));
+    let latencies = Axis::spanning((0..metrics.len()).filter(is_latency).flat_map(values));
     let name = Series::latency_name(std::slice::from_ref(first));
     let chart = |(index, metric): (usize, &&MetricDef)| match is_latency(&index) {
         true => {
@@ -138,7 +157,7 @@ fn charts(curves: &[SweepCurve<'_>], metrics: &[&MetricDef]) -> Vec<(String, Axi
         }
         false => {
             let title = super::axes::cost_title(metric);
-            (metric.label.to_owned(), x.clone(), Axis::spanning(points(index).map(|at| at.1)).titled(title))
+            (metric.label.to_owned(), x.clone(), Axis::spanning(values(index)).titled(title))
         }
     };
     metrics.iter().enumerate().map(chart).collect()
@@ -168,11 +187,12 @@ impl<'a> SweepCurve<'a> {
 
     fn draw(&self, chart: &mut Chart<'_>, (index, max_points): (usize, usize)) {
         let runs = &self.charts[index];
-        chart.line(&runs::medians(runs), self.look, 1.6);
+        chart.line(&runs::medians(runs), self.look, 2.2);
+        chart.avoid_line(&runs::medians(runs));
         // Runs of different sweeps can have the same settings, so the tooltip names the sweep.
         let text = |record: &RunRecord| format!("{}\n{}", self.series.name, note(self.series, record).text);
         let note = |record: &RunRecord| Note { run: None, text: text(record) };
-        runs::draw(chart, (self.look, RADIUS - 1.0, max_points), runs, note);
+        runs::draw(chart, (self.look, RADIUS - 0.5, max_points), runs, note);
     }
 }
 
@@ -202,6 +222,19 @@ mod tests {
         }
         let failed = [failed(50, 1, Status::Crashed)];
         assert!(draw(&[("x".to_owned(), Series::group(&failed))]).is_err());
+    }
+
+    #[test]
+    fn designs_of_one_name_have_different_colours_beside_the_limits() {
+        let records = [example(50, 1), example(400, 1)];
+        let sweeps = ["a", "b"].map(|name| (name.to_owned(), Series::group(&records)));
+        assert_ne!(looks(&sweeps)[0].colour, looks(&sweeps)[1].colour);
+        let series = [sweeps[0].1[0].clone(), sweeps[1].1[0].clone()];
+        let limits = &bench_sweep::spec::Limits::CHALLENGES[1..];
+        let svg = render(Content { limits, ..Content::of(&series) }, &sweeps).unwrap();
+        for label in [">3e: median &lt; 1000 ms<", ">3e: max &lt; 2000 ms<", ">3e: msgs/op &lt; 20<"] {
+            assert!(svg.contains(label), "{label}");
+        }
     }
 
     #[test]

@@ -11,18 +11,19 @@ use bench_sweep::analysis::{Conclusions, Series};
 
 /// Pixels around a star's centre that labels leave free.
 const STAR_RADIUS: f64 = 9.0;
-const LABEL_SIZE: i32 = 13;
+pub(super) const LABEL_SIZE: i32 = 13;
+const MAX_NAME_CHARS: usize = 32;
 
 /// The configuration with the fewest messages among those that meet the limits, or a cheaper one that may meet them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Recommended {
     /// The name of the configuration's series.
-    series: String,
+    pub(super) series: String,
     /// The configuration's x value.
-    x: f64,
+    pub(super) x: f64,
     /// The x value and the challenges that it is recommended for, such as `300 ms for 3d`.
-    label: String,
-    is_unclear: bool,
+    pub(super) label: String,
+    pub(super) is_unclear: bool,
 }
 
 impl Recommended {
@@ -88,7 +89,9 @@ impl Recommended {
     fn label_among(&self, others: &[&str]) -> String {
         let is_shared = |part: &str| others.iter().all(|name| name.split(", ").any(|other| other == part));
         let own: Vec<&str> = self.series.split(", ").filter(|part| !is_shared(part)).collect();
-        if own.is_empty() { self.label.clone() } else { format!("{}: {}", own.join(", "), self.label) }
+        // A longer name would cross the chart. The star lies on its series' line anyway.
+        let own = Some(own.join(", ")).filter(|own| (1..=MAX_NAME_CHARS).contains(&own.chars().count()));
+        own.map_or_else(|| self.label.clone(), |own| format!("{own}: {}", self.label))
     }
 }
 
@@ -107,16 +110,19 @@ pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)],
     chart.draw(stars.iter().filter(|(one, _)| one.is_unclear).map(|&(_, at)| shapes::star_hole(at)));
 }
 
+/// Keeps later labels off the `runs`.
+pub(super) fn avoid_runs<'a>(chart: &mut Chart<'_>, runs: impl Iterator<Item = &'a RunPoint<'a>>) {
+    /// A sample of this size covers the same area as all runs, and keeps label placement fast.
+    const MAX_OBSTACLES: usize = 500;
+    for at in chart.thin(&runs.map(|run| run.at).collect::<Vec<_>>(), MAX_OBSTACLES) {
+        chart.avoid(at, 4.0);
+    }
+}
+
 /// Draws a star for each recommended configuration, at the median of its runs. If a series occurs in `groups`
 /// more than once, uses its first entry. The stars' labels are placed so as not to cover any run.
 pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
-    /// The maximum number of runs that labels must avoid. A sample of this size covers the same area as all
-    /// runs, and keeps label placement fast.
-    const MAX_OBSTACLES: usize = 500;
-    let points: Vec<Point> = groups.iter().flat_map(|(_, runs)| *runs).map(|run| run.at).collect();
-    for at in chart.thin(&points, MAX_OBSTACLES) {
-        chart.avoid(at, 4.0);
-    }
+    avoid_runs(chart, groups.iter().flat_map(|(_, runs)| *runs));
     let position = |one: &Recommended| {
         let (_, runs) = groups.iter().find(|(series, _)| series.name == one.series)?;
         let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
@@ -177,7 +183,8 @@ mod tests {
         assert_eq!(labels(&records, &Limits::CHALLENGES), [of("hub", "200 ms for 3d, 3e")]);
         assert_eq!(labels(&records, &[own]), [of("hub", "100 ms")]);
         let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
-        let expected = [of("hub, 5 nodes", "100 ms for 3e at 5 nodes"), of("hub, 25 nodes", "100 ms for 3e")];
+        let expected =
+            [of("hub, 5 nodes", "100 ms for 3e with 5 nodes"), of("hub, 25 nodes", "100 ms for 3e")];
         assert_eq!(labels(&grid, &Limits::CHALLENGES[1..]), expected);
     }
 
@@ -188,7 +195,7 @@ mod tests {
         let recommended = Recommended::all(&series, &Limits::CHALLENGES[1..]);
         for (name, _, draw) in PLOTS.iter().filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name)) {
             let svg = draw(Content { recommended: &recommended, ..Content::of(&series) }).unwrap();
-            for label in [">5 nodes: 100 ms for 3e at 5 nodes<", ">25 nodes: 100 ms for 3e<"] {
+            for label in [">5 nodes: 100 ms for 3e with 5 nodes<", ">25 nodes: 100 ms for 3e<"] {
                 assert!(svg.contains(label), "{name}: {label}");
             }
         }

@@ -71,9 +71,9 @@ impl Look {
 }
 
 const BLUE: Colour = Colour(0x00, 0x72, 0xb2);
-const GREEN: Colour = Colour(0x00, 0x9e, 0x73);
+pub(super) const GREEN: Colour = Colour(0x00, 0x9e, 0x73);
 pub(super) const VERMILION: Colour = Colour(0xd5, 0x5e, 0x00);
-const ORANGE: Colour = Colour(0xe6, 0x9f, 0x00);
+pub(super) const ORANGE: Colour = Colour(0xe6, 0x9f, 0x00);
 const SKY: Colour = Colour(0x56, 0xb4, 0xe9);
 const PINK: Colour = Colour(0xcc, 0x79, 0xa7);
 const TEAL: Colour = Colour(0x11, 0x4b, 0x4b);
@@ -124,6 +124,9 @@ fn of_other(index: usize) -> Look {
     let of_four = index % MARKERS.len();
     Look { colour: COLOURS[index % COLOURS.len()], marker: MARKERS[of_four], dash: DASHES[of_four] }
 }
+
+/// The colours of designs that are compared, the strongest first.
+pub(super) const DESIGNS: [Colour; 8] = [BLUE, VERMILION, GREEN, BROWN, PINK, TEAL, ORANGE, SKY];
 
 /// The light end of the sequential colour scale.
 pub const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);

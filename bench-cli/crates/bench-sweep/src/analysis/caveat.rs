@@ -12,13 +12,13 @@ use crate::stats::groups::{Group, Groups};
 use crate::stats::misses::Misses;
 
 /// What limits a line. `Display` gives one short clause, such as
-/// `holds from 300 ms; at 50 ms it gives 313 ms, the runs 446`.
+/// `not linear below 300 ms (at 50 ms: measured 446 ms, fitted 313 ms)`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Caveat {
     /// The line is far from the runs of a configuration.
     Off {
-        /// Where the line holds, such as `from 300 ms`.
-        holds: Option<String>,
+        /// Where the line does not hold, such as `below 300 ms`. `None` if it holds nowhere.
+        range: Option<String>,
         /// The configuration that the line misses by the largest share of its latency.
         at: String,
         line_ms: f64,
@@ -48,11 +48,18 @@ impl Caveat {
         }
         let Misses { holds, largest: (x, runs_ms) } = fit.misses.as_ref()?;
         Some(Caveat::Off {
-            holds: describe(holds, fit.range(), label),
+            range: describe_rest(holds, fit.range(), label),
             at: label(*x),
             line_ms: fit.line.at(*x),
             runs_ms: *runs_ms,
         })
+    }
+
+    /// Describes the configuration that the line misses most, if it is off.
+    pub(super) fn largest_miss(&self) -> Option<String> {
+        let Caveat::Off { at, line_ms, runs_ms, .. } = self else { return None };
+        // Adding zero turns -0 into 0.
+        Some(format!("at {at}: measured {runs_ms:.0} ms, fitted {} ms", line_ms.round() + 0.0))
     }
 
     /// Returns the clause with its remedy. No sweep can add runs to a typed table, so that gets none.
@@ -69,13 +76,9 @@ impl Caveat {
 impl fmt::Display for Caveat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Caveat::Off { holds, at, line_ms, runs_ms } => {
-                match holds {
-                    Some(holds) => write!(f, "holds {holds}")?,
-                    None => f.write_str("does not fit")?,
-                }
-                // Adding zero turns -0 into 0.
-                write!(f, "; at {at} it gives {} ms, the runs {runs_ms:.0}", line_ms.round() + 0.0)
+            Caveat::Off { range, .. } => {
+                let range = range.as_ref().map(|range| format!(" {range}")).unwrap_or_default();
+                write!(f, "not linear{range} ({})", self.largest_miss().unwrap_or_default())
             }
             Caveat::Noisy { at } => write!(f, "uncertain, since the runs at {at} differ"),
             Caveat::FewRuns { trend_ms: None } => f.write_str("uncertain with so few runs"),
@@ -105,8 +108,8 @@ fn trend(groups: &Groups) -> Option<(f64, f64)> {
     is_monotonic.then_some((groups.first()?.mean(), groups.last()?.mean()))
 }
 
-/// Describes the `parts` of `range` in which a line holds: both ends, or else the widest part.
-fn describe(
+/// Describes `range` without the `parts` in which a line holds: without both ends, or else without the widest part.
+fn describe_rest(
     parts: &[RangeInclusive<f64>],
     range: &RangeInclusive<f64>,
     label: impl Fn(f64) -> String,
@@ -114,15 +117,15 @@ fn describe(
     if let [head, tail] = parts
         && (head.start(), tail.end()) == (range.start(), range.end())
     {
-        return Some(format!("up to {} and from {}", label(*head.end()), label(*tail.start())));
+        return Some(format!("between {} and {}", label(*head.end()), label(*tail.start())));
     }
     let width = |part: &RangeInclusive<f64>| part.end() - part.start();
     let widest = parts.iter().max_by(|a, b| width(a).total_cmp(&width(b)))?;
     let (start, end) = (label(*widest.start()), label(*widest.end()));
     Some(match (widest.start() == range.start(), widest.end() == range.end()) {
-        (true, _) => format!("up to {end}"),
-        (_, true) => format!("from {start}"),
-        _ => format!("from {start} to {end}"),
+        (true, _) => format!("above {end}"),
+        (_, true) => format!("below {start}"),
+        _ => format!("below {start} or above {end}"),
     })
 }
 
@@ -177,12 +180,15 @@ mod tests {
     #[test]
     fn a_bent_line_says_where_it_holds_and_how_far_it_is_off() {
         for (means, expected) in [
-            ([454, 549, 603, 1196, 2077, 3373], "holds from 300 ms; at 50 ms it gives 310 ms, the runs 454"),
+            (
+                [454, 549, 603, 1196, 2077, 3373],
+                "not linear below 300 ms (at 50 ms: measured 454 ms, fitted 310 ms)",
+            ),
             (
                 [138, 175, 217, 188, 338, 485],
-                "holds up to 100 ms and from 500 ms; at 300 ms it gives 249 ms, the runs 188",
+                "not linear between 100 ms and 500 ms (at 300 ms: measured 188 ms, fitted 249 ms)",
             ),
-            ([100, 900, 100, 900, 100, 900], "does not fit; at 500 ms it gives 589 ms, the runs 100"),
+            ([100, 900, 100, 900, 100, 900], "not linear (at 500 ms: measured 100 ms, fitted 589 ms)"),
         ] {
             assert_eq!(of_means(means).unwrap(), expected);
         }
@@ -210,6 +216,6 @@ mod tests {
     #[test]
     fn single_runs_show_where_the_line_is_off() {
         let runs = [(50, [454]), (100, [549]), (150, [603]), (300, [1196]), (500, [2077]), (800, [3373])];
-        assert!(said(&runs).unwrap().starts_with("holds from 300 ms; at 50 ms"));
+        assert!(said(&runs).unwrap().starts_with("not linear below 300 ms (at 50 ms"));
     }
 }

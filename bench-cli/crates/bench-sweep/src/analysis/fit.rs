@@ -232,7 +232,7 @@ mod tests {
             .flat_map(|timeout| [0, 5, 11].map(|noise| with_max(timeout, 1, timeout + 200 + noise)))
             .collect();
         let fit = Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap();
-        assert!(fit.lack_of_fit.unwrap().accepts() && !fit.robust_disagrees());
+        assert!(fit.is_linear() == Some(true) && !fit.robust_disagrees());
         assert_eq!(fit.linear.unwrap().0, 50.0..=800.0);
         assert_eq!(fit.model.unwrap().slope, 1.0..=1.0);
     }

@@ -54,10 +54,10 @@ impl Goal {
         self.loads(runs).into_iter().filter(|(_, load)| *load >= 1.0).map(|(metric, _)| metric).collect()
     }
 
-    /// Names the challenge, as in `3d at 5 nodes`. Empty for the user's own bounds.
+    /// Names the challenge, as in `3d with 5 nodes`. Empty for the user's own bounds.
     pub fn label(&self) -> String {
         match self.challenge {
-            Some(name) if !self.deviations.is_empty() => format!("{name} at {}", self.deviations),
+            Some(name) if !self.deviations.is_empty() => format!("{name} with {}", self.deviations),
             name => name.unwrap_or_default().to_owned(),
         }
     }

@@ -59,7 +59,7 @@ impl Limits {
         self.are_exceeded_by(record) && self.goal().bounds.into_iter().all(could_be_met)
     }
 
-    /// Returns those runs of one configuration by which it is held to the limits; perhaps none.
+    /// Returns the runs of one configuration that count for its verdict. There may be none.
     ///
     /// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
     /// lucky ones. Runs that say nothing about the node never count.

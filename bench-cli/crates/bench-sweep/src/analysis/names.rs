@@ -49,7 +49,11 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
     };
     let values = |setting: &SettingDef| {
         let label = |record: &&RunRecord| match setting.kind {
-            // A bare word such as "grid" needs the name of its setting.
+            // A node may ignore it.
+            _ if setting.name == "topology" => {
+                format!("suggested topology {}", setting.text_of(record.settings()))
+            }
+            // A bare word such as "constant" needs the name of its setting.
             ValueKind::Word => {
                 format!("{} {}", setting.name.replace('_', " "), setting.text_of(record.settings()))
             }
@@ -102,8 +106,7 @@ mod tests {
 
     #[test]
     fn rare_settings_are_named_where_a_run_has_them() {
-        let usual =
-            "25 nodes, 100 op/s, 20 s, latency 100 ms, latency dist constant, topology grid, no faults";
+        let usual = "25 nodes, 100 op/s, 20 s, latency 100 ms, latency dist constant, suggested topology grid, no faults";
         assert_eq!(settings(&[example(50, 1)]).join(", "), usual);
         let busy = example(50, 1).with(|record| record.run.settings.noise = "busy".parse().unwrap());
         assert_eq!(settings(&[busy, example(50, 2)]).last().unwrap(), "noise busy / noise idle");

@@ -83,7 +83,7 @@ fn check_threshold(
     }
     checks.passed += values.saturating_sub(crossings.len());
     if !crossings.is_empty() {
-        checks.failures.push(format!("{threshold} holds:\n  {}", crossings.join("\n  ")));
+        checks.failures.push(format!("{threshold} is true:\n  {}", crossings.join("\n  ")));
     }
     format!("{threshold} holds nowhere")
 }
@@ -125,7 +125,7 @@ fn check_unmet(
         }
     }
     if !failures.is_empty() {
-        checks.failures.push(format!("{condition} holds:\n  {}", failures.join("\n  ")));
+        checks.failures.push(format!("the limits are not met:\n  {}", failures.join("\n  ")));
     }
     let covered = "a configuration meets the limits in every run";
     match first_names(&tolerated, MAX_NAMED) {

@@ -163,9 +163,9 @@ fn a_failure_stands_in_an_unfinished_sweep_unless_more_runs_could_lift_it() {
     let mut slow = sweep("new", 3, |_, _| 3.0);
     slow.records.truncate(8);
     assert_says(&compared(&steady("old"), &slow), "fail");
-    assert_says(&held_to(&slow, "stable_max_ms > 600"), "fail: stable_max_ms > 600 holds");
+    assert_says(&held_to(&slow, "stable_max_ms > 600"), "fail: stable_max_ms > 600 is true");
     assert_says(&held_to(&slow, "unmet"), "undecided");
-    assert_says(&held_to(&sweep("new", 3, |_, _| 3.0), "unmet"), "fail: unmet holds");
+    assert_says(&held_to(&sweep("new", 3, |_, _| 3.0), "unmet"), "fail: the limits are not met");
 }
 
 #[test]
@@ -368,11 +368,11 @@ fn two_networks() -> StoredSweep {
 fn unmet_names_the_settings_that_unmet_anywhere_fails_on() {
     assert_says(
         &held_to(&two_networks(), "unmet"),
-        "pass: a configuration meets the limits in every run, but none meets max < 350 ms at ",
+        "pass: a configuration meets the limits in every run, but none meets max < 350 ms with ",
     );
     assert_says(
         &held_to(&two_networks(), "unmet-anywhere"),
-        "fail: unmet-anywhere holds:\n  no configuration meets max < 350 ms at ",
+        "fail: the limits are not met:\n  no configuration meets max < 350 ms with ",
     );
     assert!(matches!(held_to(&steady("new"), "unmet-anywhere"), Gate::Pass(_)));
 }
@@ -400,6 +400,6 @@ fn a_heading_means_what_the_table_shows_in_every_workload() {
     assert!(matches!(held_to(&echo, "max > 500"), Gate::Pass(_)));
     assert_says(
         &held_to(&echo, "Max > 3"),
-        "fail: max > 3 holds:…max is 4 ms in hub at 100 ms (median of 3 runs)",
+        "fail: max > 3 is true:…max is 4 ms in hub at 100 ms (median of 3 runs)",
     );
 }

@@ -164,8 +164,8 @@ impl Description {
 
     /// Lays this description over what a resumed sweep keeps of its `stored` one.
     ///
-    /// The sweep keeps whatever does not choose its runs. The command must state the rest, so that a command for
-    /// another node or network is refused instead of being completed from the folder.
+    /// The seed, the limits, the axis and the like carry over. The node and the settings do not, so that a command with
+    /// other ones is refused.
     pub fn resuming(mut self, stored: Description) -> Description {
         let Description { file, build, order: _ } = stored;
         // The engine is that of the recorded runs, which `--engine auto` keeps too.

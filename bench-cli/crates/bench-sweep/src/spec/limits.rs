@@ -220,7 +220,8 @@ mod tests {
             |node_count| Settings { node_count, time_limit: Duration::from_secs(3), ..Settings::default() };
         assert_eq!((limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])), (limits, None));
         let smaller = limits.at([&nodes(25), &nodes(5)]);
-        assert_eq!(smaller.short(), "3e at 5 nodes or 25 nodes");
+        assert_eq!(smaller.short(), "3e with 5 nodes or 25 nodes");
+        assert_eq!([smaller.name, &smaller.stored_label()], ["3e at 5 nodes or 25 nodes"; 2]);
         assert_eq!(smaller.disclaimer([&nodes(5)]).unwrap(), "not challenge 3e, which has --node-count 25");
         assert_eq!(Limits::flags(&[smaller]), [("limit", "3e".to_owned())]);
         assert_eq!(smaller.at([&nodes(25)]), limits);

@@ -84,12 +84,12 @@ pub struct OwnLimitArgs {
     /// Limit on msgs/op, the messages between nodes per operation
     #[arg(long, value_name = "N", value_parser = messages)]
     max_msgs_per_op: Option<f64>,
-    /// Limit on the median latency, the time until every read shows a value
+    /// Limit on the median latency, the time until no read lacks a value
     #[arg(long, value_name = "TIME", value_parser = latency, hide_short_help = true)]
     max_median: Option<Duration>,
     /// Limit on the max latency
     ///
-    /// That is the longest time until every read shows a value.
+    /// That is the longest time after a broadcast's acknowledgement at which a read lacked its value.
     #[arg(long, value_name = "TIME", value_parser = latency)]
     max_latency: Option<Duration>,
 }
@@ -158,7 +158,7 @@ pub struct SourceArgs {
     /// Your files are never changed.
     #[arg(long, value_name = "PATH")]
     pub source: Option<PathBuf>,
-    /// The timeout's constant: FILE:LINE or NAME
+    /// Timeout's constant: FILE:LINE or NAME
     ///
     /// By default, an experiment finds it. fanout=FANOUT does the same for a --param. Add :COLUMN if a line has several constants, and :ms or :s if the unit is
     /// unknown. Repeatable.

@@ -16,8 +16,8 @@ const VARIABLE: &str = "BENCH_CLI_START_DATE";
 pub struct StartDate(Date);
 
 impl Default for StartDate {
-    /// Returns a date after the day on which a node was written, which authors pick as the epoch of their IDs. It is
-    /// before 32 bits of seconds overflow in 2038, and 41 bits of milliseconds in 2039.
+    /// Returns a future date, since authors often count the time in their IDs from the day of writing. It precedes the
+    /// overflow of 32 bits of seconds in 2038, and of 41 bits of milliseconds in 2039.
     fn default() -> StartDate {
         StartDate(date(2035, 1, 1))
     }

@@ -352,7 +352,7 @@ impl RunReport {
             }
             Repetition::RealTime => "A run in real time does not repeat exactly, even with the same seed.",
             Repetition::Unchecked | Repetition::Interrupted(_) => {
-                "No complete second run has checked that the seed repeats this run."
+                return format!("To run this test again: {command}");
             }
         };
         format!("{caveat}\nTo run this test again: {command}")

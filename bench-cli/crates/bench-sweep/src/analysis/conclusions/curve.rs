@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
-use crate::analysis::advice::Verdict;
+use super::FollowUp;
+use crate::analysis::advice::{Verdict, assess};
 use crate::analysis::fit::Fits;
 use crate::analysis::series::Point;
 use crate::analysis::{Fit, FitError, FitRange, Series, breakdown};
 use crate::record::{Quantile, RunRecord};
-use crate::spec::Parameter;
+use crate::spec::{Limits, Parameter};
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {
@@ -15,6 +16,7 @@ pub struct Curve<'a> {
     rows: Vec<Row<'a>>,
     fits: Fits,
     further: Vec<&'a RunRecord>,
+    own: Option<&'a RunRecord>,
 }
 
 /// One configuration of a curve.
@@ -40,14 +42,15 @@ impl<'a> Curve<'a> {
         let row = |point: Point| Row { runs: series.at(point.x).collect(), point, verdicts: Vec::new() };
         Curve {
             further: Vec::new(),
+            own: None,
             rows: series.by_x().into_iter().map(row).collect(),
             fits: Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile))),
             series,
         }
     }
 
-    /// Keeps those of the `further` runs that differ from this series only along its axis.
-    pub(super) fn set_further(&mut self, further: &'a [RunRecord]) {
+    /// Keeps those of the further runs that differ from this series only along its axis.
+    pub(super) fn follow(&mut self, FollowUp { further, own, .. }: &'a FollowUp) {
         let Series { records, axis, .. } = &self.series;
         let is_own = |other: &&RunRecord| {
             records
@@ -55,6 +58,24 @@ impl<'a> Curve<'a> {
                 .is_some_and(|own| Parameter::varying([&own.run, &other.run]).iter().all(|one| one == axis))
         };
         self.further = further.iter().filter(is_own).collect();
+        self.own = records.iter().chain(&self.further).copied().find(|record| record.run.has_values(own));
+    }
+
+    /// Returns a run of the source as it is written, if this curve has one.
+    pub fn own(&self) -> Option<&'a RunRecord> {
+        self.own
+    }
+
+    /// Returns the verdict on the limits with this index at each x, including those that followed the grid.
+    pub fn verdicts(&self, index: usize, limits: &Limits) -> Vec<(f64, Verdict)> {
+        let mut all: Vec<_> = self.rows.iter().map(|row| (row.point.x, row.verdicts[index])).collect();
+        let further = Series { records: Vec::new(), ..self.series.clone() }.with_runs(&self.further);
+        for one in assess(&further, limits) {
+            if self.rows.iter().all(|row| row.point.x != one.x) {
+                all.push((one.x, one.verdict));
+            }
+        }
+        all
     }
 
     /// Returns the runs that followed the grid. They are in no row and no fit.

@@ -84,7 +84,7 @@ impl<'a> Decision<'a> {
         let others = others.join(", ");
         let title = match (others.is_empty(), differences.is_empty()) {
             (true, _) => limits.short(),
-            (false, true) => format!("{} at {others}", limits.short()),
+            (false, true) => format!("{} with {others}", limits.short()),
             (false, false) => format!("{}, {others}", limits.short()),
         };
         let advice = Advice::on(series, limits);
@@ -153,7 +153,7 @@ impl<'a> Decision<'a> {
         self.candidates.iter().find(|one| one.runs[0].run.configuration() == id)
     }
 
-    /// Names the limits and the scenario, as in `3d at 5 nodes`.
+    /// Names the limits and the scenario, as in `3d with 5 nodes`.
     pub fn title(&self) -> &str {
         &self.title
     }

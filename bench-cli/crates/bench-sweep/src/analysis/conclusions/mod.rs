@@ -1,4 +1,6 @@
-//! Draws the conclusions from the rows of a sweep: fits, verdicts and recommendations. Reports format them.
+//! Draws the conclusions from the rows of a sweep: fits, verdicts and recommendations.
+//!
+//! Reports of one sweep format them. `compare` and the frontier of published nodes compute their own.
 //!
 //! ```text
 //! rows + View ─► conclude ─► Conclusions ─┬─ a Scenario for each combination of settings ─► a Decision for each limit
@@ -130,7 +132,7 @@ impl<'a> Conclusions<'a> {
     #[must_use]
     pub fn followed_by(mut self, follow_up: &'a FollowUp) -> Conclusions<'a> {
         self.follow_up = follow_up;
-        self.curves.iter_mut().for_each(|curve| curve.set_further(&follow_up.further));
+        self.curves.iter_mut().for_each(|curve| curve.follow(follow_up));
         self.scenarios.iter_mut().for_each(|scenario| scenario.recommend(follow_up));
         if follow_up.source.is_some() {
             self.name_patches();

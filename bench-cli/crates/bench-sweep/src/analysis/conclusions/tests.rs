@@ -37,7 +37,7 @@ fn each_scenario_has_its_own_decision_on_any_axis() {
     let (records, nodes) = (swept(&[5, 25], &[100, 200]), Parameter::named("node_count").unwrap());
     for axis in [None, Some(&nodes)] {
         let conclusions = conclude(&records, View { axis, ..View::new(&LIMITS) });
-        assert_eq!(choices(&conclusions), ["3d at 5 nodes: hub at 200 ms", "3d at 25 nodes: none"]);
+        assert_eq!(choices(&conclusions), ["3d with 5 nodes: hub at 200 ms", "3d with 25 nodes: none"]);
     }
 }
 
@@ -47,7 +47,7 @@ fn a_setting_that_is_the_default_axis_is_no_choice() {
     records.iter_mut().for_each(|record| record.run.batch_timeout = None);
     let conclusions = conclude(&records, View::new(&LIMITS));
     assert_eq!(conclusions.curves().len(), 1);
-    assert_eq!(choices(&conclusions), ["3d at 5 nodes: hub at 5 nodes", "3d at 25 nodes: none"]);
+    assert_eq!(choices(&conclusions), ["3d with 5 nodes: hub at 5 nodes", "3d with 25 nodes: none"]);
 }
 
 /// Writes `records` as a CSV without `column`, and reads them again.

@@ -30,7 +30,7 @@ use crate::spec::{Node, RunSpec};
 #[derive(Clone, Debug, Default)]
 pub struct KeptNode {
     kept: Arc<Mutex<Option<Kept>>>,
-    /// How the node was built. Without it, a resumed sweep keeps what it has stored.
+    /// How the node was built. If `None`, a resumed sweep keeps the `[build]` table of its `sweep.toml`.
     pub(super) build: Option<Build>,
     /// The source code, if each configuration is a build of its own.
     source: Option<Arc<Source>>,

@@ -78,7 +78,8 @@ impl<'a> StoppingRule<'a> {
         let mut failures = self.failures.take()?;
         let cause = cause.filter(|cause| cause.class() != Class::NotTheNode)?;
         failures.push(cause.clone());
-        // Anomalies of one class are alike, whichever nodes they hit. A user who resumes wants the other runs.
+        // Compare only the kind of cause, not the nodes that it names. A resumed sweep has more records than
+        // `failures`, and so never stops here.
         if discriminant(&failures[0]) != discriminant(cause) || failures.len() != records.len() {
             return None;
         }

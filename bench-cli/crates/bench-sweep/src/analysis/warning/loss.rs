@@ -1,0 +1,97 @@
+//! Warns of runs that lost nearly all values because their batch timeout was too long, or was read in another unit.
+
+use bench_harness::plural::count;
+
+use super::{Subject, Warning};
+use crate::analysis::Series;
+use crate::record::{MaybeMissing as _, RunRecord};
+use crate::spec::Node;
+
+impl Warning {
+    /// Warns if more than `share` of the runs both match `has_cause` and lost nearly all values. `why` is
+    /// appended to the message.
+    fn loss(
+        series: &Series<'_>,
+        has_cause: fn(&RunRecord) -> bool,
+        share: f64,
+        why: &str,
+    ) -> Option<Warning> {
+        let lost =
+            series.records.iter().filter(|record| lost_nearly_all(record) && has_cause(record)).count();
+        let runs = series.records.len();
+        (lost as f64 > share * runs as f64).then(|| {
+            let runs = count(runs, "run");
+            let text = format!("{}: nearly all values were lost in {lost} of {runs}{why}", series.name);
+            Warning { subject: Subject::Loss, text }
+        })
+    }
+
+    /// Warns if runs lost nearly all values because the batch timeout is at least as long as the run.
+    pub(super) fn long_timeout(series: &Series<'_>) -> Option<Warning> {
+        let why = " because the batch timeout is not shorter than the run. Use shorter timeouts (a number without \
+                   a unit is milliseconds) or a longer --time-limit";
+        Warning::loss(series, timeout_outlasts_run, 0.0, why)
+    }
+
+    /// Warns if the node appears to read milliseconds as seconds. Such a node sends no batch before the run
+    /// ends, and so loses nearly all values.
+    pub(super) fn unit(series: &Series<'_>) -> Option<Warning> {
+        let why = ". Does the node take its batch timeout in seconds? It was given milliseconds; \
+                   to pass seconds, use {batch_timeout_s} in --node-args or --node-env";
+        let with_unit = ". The node was given its batch timeout with a unit, such as 100ms; for the bare number, use \
+                         {batch_timeout_ms}";
+        Warning::loss(series, is_given_with_unit, 0.5, with_unit)
+            .or_else(|| Warning::loss(series, may_take_seconds, 0.5, why))
+    }
+}
+
+/// Returns whether a run failed with almost no messages between nodes, and nearly all values lost or very
+/// slow.
+fn lost_nearly_all(record: &RunRecord) -> bool {
+    const MIN_LOST_FRACTION: f64 = 0.9;
+    const MAX_MSGS_PER_OP: f64 = 0.5;
+    if record.is_ok() || record.msgs_per_op().is_some_and(|messages| messages > MAX_MSGS_PER_OP) {
+        return false;
+    }
+    record.metrics().is_some_and(|metrics| {
+        let is_lost = || {
+            let lost = metrics.lost_count.known()? + metrics.never_read_count.known()?;
+            Some(lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count.known()? as f64)
+        };
+        let median = metrics.stable.and_then(|stable| stable.p50.known());
+        median.is_some_and(|median| median >= record.settings().recovery) || is_lost() == Some(true)
+    })
+}
+
+/// Returns whether the node's command has the batch timeout as in `100ms`, which many parsers of numbers refuse.
+fn is_given_with_unit(record: &RunRecord) -> bool {
+    let Some(timeout) = record.run.batch_timeout.filter(|_| !timeout_outlasts_run(record)) else {
+        return false;
+    };
+    let mut given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
+    matches!(record.run.node, Node::Program(_))
+        && record.run.source_flags().is_none()
+        && given.any(|word| word.ends_with(&format!("{}ms", timeout.as_millis())))
+}
+
+/// Returns whether the batch timeout is at least as long as the run.
+fn timeout_outlasts_run(record: &RunRecord) -> bool {
+    record.run.batch_timeout.is_some_and(|timeout| timeout >= record.settings().time_limit)
+}
+
+/// Returns whether a user's node may have mistaken its batch timeout in milliseconds for seconds, which would
+/// make the timeout outlast the run. Returns `false` if the node's arguments or environment already contain
+/// the timeout in seconds.
+fn may_take_seconds(record: &RunRecord) -> bool {
+    let Some(timeout) = record.run.batch_timeout else { return false };
+    let seconds = timeout.as_secs_f64().to_string();
+    let given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
+    let is_number = |c: char| c.is_ascii_digit() || c == '.';
+    let is_given_seconds =
+        given.into_iter().any(|word| word.split(|c| !is_number(c)).any(|number| number == seconds));
+    matches!(record.run.node, Node::Program(_))
+        && record.run.source_flags().is_none()
+        && !is_given_seconds
+        && timeout < record.settings().time_limit
+        && timeout * 1000 >= record.settings().time_limit
+}

@@ -1,0 +1,105 @@
+//! Warnings that a sweep's results may be unreliable. Every output prints the same warnings: the terminal,
+//! `summary.md`, `report.html`, `confirm.md` and `parity.txt`.
+
+mod ignored_timeout;
+mod loss;
+#[cfg(test)]
+mod tests;
+mod timing;
+
+use std::fmt;
+
+pub use self::ignored_timeout::ignores_timeout;
+use self::ignored_timeout::is_flat;
+use super::caveat::{self, Caveat};
+use super::fit::{Fit, Fits};
+use super::series::Series;
+
+/// A warning about a sweep's results. `Display` prints the message.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Warning {
+    pub subject: Subject,
+    pub(super) text: String,
+}
+
+/// What a warning is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// Runs lost nearly all values, most likely because of their batch timeouts, or the node misbehaved.
+    Loss,
+    /// Latencies are wrong, or do not depend on the batch timeout.
+    Latency,
+    /// No line can be fitted to a series, or the line fits badly.
+    Fit,
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl Warning {
+    /// Returns all warnings, in this order: lost values, timing problems, bad fits, missing fits.
+    pub(super) fn all(series: &[Series<'_>], curves: &[(&Series<'_>, &Fits)]) -> Vec<Warning> {
+        let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
+        warnings.extend(series.iter().filter_map(Warning::unit));
+        warnings.extend(Warning::of_nodes(series));
+        warnings.extend(Warning::timing(series));
+        warnings
+            .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
+        warnings.extend(Warning::unread_timeouts(series));
+        let mut missing = Vec::new();
+        for &(series, lines) in curves.iter().filter(|(series, _)| !is_flat(series)) {
+            warnings.extend(Warning::misfit(series, lines));
+            let varying = lines.iter().filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
+            let varying = varying.filter(|(quantile, _)| !series.lacks(*quantile));
+            missing.extend(varying.filter_map(|(_, fit)| fit.as_ref().err()).map(|reason| Warning {
+                subject: Subject::Fit,
+                text: format!("no line for {}: {reason}", series.name),
+            }));
+        }
+        // The fits of all quantiles usually fail for the same reason.
+        missing.dedup();
+        warnings.extend(missing.into_iter().filter(|_| !Series::are_alternatives(series)));
+        warnings
+    }
+
+    /// Warns about the first line of a series that bends, or else that outliers move. The quantiles of a series
+    /// usually do so together.
+    fn misfit(series: &Series<'_>, fits: &Fits) -> Option<Warning> {
+        let lines = || fits.iter().filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)));
+        let (quantile, text) = if let Some((quantile, fit)) =
+            lines().find(|(_, fit)| fit.is_linear() == Some(false))
+        {
+            let range = caveat::straight_part(series, quantile, fit);
+            let caveat = Caveat::of(series, quantile, fit)?;
+            let text = match (range, caveat.largest_miss()) {
+                (Some(range), Some(miss)) => {
+                    format!("not linear ({miss}); try --fit-range {}..{}", range.start(), range.end())
+                }
+                _ => caveat.with_advice(series),
+            };
+            (quantile, text)
+        } else {
+            let (quantile, Fit { robust, .. }) = lines().find(|(_, fit)| fit.robust_disagrees())?;
+            let text = format!(
+                "the robust line (Theil–Sen: slope {:.3}, intercept {:.0} ms) is outside the intervals of least squares; \
+                 look for outliers",
+                robust.slope, robust.intercept
+            );
+            (quantile, text)
+        };
+        Some(Warning {
+            subject: Subject::Fit,
+            text: format!("{}, {}: {text}", series.name, quantile.label()),
+        })
+    }
+
+    /// Warns that the confirmation runs used a different build of the node than the sweep did.
+    pub fn another_build() -> Warning {
+        let text =
+            "the node has changed since the sweep, so the predictions are for another build".to_owned();
+        Warning { subject: Subject::Latency, text }
+    }
+}

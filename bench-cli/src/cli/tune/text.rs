@@ -1,0 +1,272 @@
+//! What `tune` prints: its plan, its tally and its answer.
+
+use std::io::IsTerminal as _;
+use std::path::Path;
+
+use bench_harness::plural::count;
+use bench_report::advice::{self, Described};
+use bench_report::answer;
+use bench_sweep::analysis::advice::{Assessed, PROOF};
+use bench_sweep::analysis::conclusions::Candidate;
+use bench_sweep::analysis::{Advice, Conclusions, Metric, Series, Warning};
+use bench_sweep::campaign::sweep::{CSV_FILE, Options, StoredSweep};
+use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
+use bench_test::options::list::Choice;
+use bench_test::options::shell;
+use bench_test::output::wrap;
+use bench_test::{out, outln};
+
+use super::{MINIMIZE, has_unknown_speed};
+use crate::cli::flags::display::Extent;
+use crate::cli::output::progress::rounded;
+use crate::cli::output::{self, invocation};
+
+/// These keep the output on a terminal within 30 rows.
+const MAX_WARNING_ROWS: usize = 2;
+const MAX_ADVICE_ROWS: usize = 6;
+
+/// Prints the plan of the search, for `--dry-run`.
+pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<()> {
+    let outlook = spec.outlook(options)?;
+    let duration = match has_unknown_speed(&spec.sweep) {
+        true => "the time depends on the node's speed".to_owned(),
+        false => format!("about {}", rounded(outlook.duration)),
+    };
+    outln!(
+        "search: {} of {} configurations once, {} at a time on the {} engine, {duration}",
+        outlook.first,
+        outlook.grid,
+        outlook.jobs,
+        outlook.engine
+    );
+    let end = match spec.budget {
+        Some(Budget::Runs(runs)) => format!("up to {} with search and check", count(runs, "run")),
+        Some(Budget::Time(time)) => format!("up to {} with search and check", rounded(time)),
+        None => "until further runs are unlikely to confirm a better one".to_owned(),
+    };
+    outln!("race: repeat those that may be best, {end}");
+    let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
+    outln!("check: {fresh} of the best one on the {} engine", spec.sweep.engine);
+    Ok(())
+}
+
+pub(super) fn print_heading(Scenario { flags, .. }: &Scenario) {
+    if !flags.is_empty() {
+        outln!("\nwith {flags}:");
+    }
+}
+
+/// Prints a sentence, wrapped to the terminal's width.
+fn print_sentence(sentence: &str) {
+    out!("{}", wrap::wrapped(sentence, output::prose_width()));
+}
+
+fn sentences(warnings: &[Warning]) -> String {
+    warnings
+        .iter()
+        .map(|warning| wrap::wrapped(&format!("warning: {warning}"), output::prose_width()))
+        .collect()
+}
+
+/// Prints `text`, whose length grows with the number of series. A terminal gets about `rows` rows of it.
+fn print_details(text: &str, rows: usize, extent: Extent) {
+    let is_cut = extent == Extent::Brief && std::io::stdout().is_terminal();
+    let shown = if is_cut { first_rows(text, rows) } else { text };
+    out!("{shown}");
+    if shown.len() < text.len() {
+        outln!("… the rest is in report.html, or with -v");
+    }
+}
+
+/// Returns the first `rows` lines of `text`, and the indented lines that finish the last one.
+fn first_rows(text: &str, rows: usize) -> &str {
+    let lines = text.split_inclusive('\n').enumerate();
+    let kept = lines.take_while(|(row, line)| *row < rows || line.starts_with("    "));
+    &text[..kept.map(|(_, line)| line.len()).sum()]
+}
+
+/// Prints how many configurations were tried, and why the search ended.
+pub(super) fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
+    let earlier = given.map_or(&[][..], |given| &given.records);
+    let is_reused = |record: &&RunRecord| {
+        earlier
+            .iter()
+            .any(|one| one.measured.started_at == record.measured.started_at && one.run == record.run)
+    };
+    let reused = found.searched.records.iter().filter(is_reused).count();
+    let with = if reused == 0 { String::new() } else { format!(" and {}", count(reused, "reused run")) };
+    print_sentence(&format!(
+        "tried {} in {}{with}, and checked the best in {}",
+        count(found.tried, "configuration"),
+        count(found.searched.records.len() - reused, "run"),
+        count(found.checks, "run")
+    ));
+    let why = match found.ending {
+        Ending::Settled => "further runs are unlikely to confirm a clearly better configuration",
+        Ending::Budget => {
+            "the budget is used up; with a larger one, the same command may find a better configuration"
+        }
+        Ending::Interrupted => "it was interrupted",
+    };
+    outln!("ended: {why}");
+}
+
+/// Prints the best configuration, or that none meets the limits.
+pub(super) fn print_answer(
+    found: &TuneResult,
+    spec: &TuneSpec,
+    conclusions: &Conclusions<'_>,
+    directory: &Path,
+    extent: Extent,
+) {
+    let series = Series::group(&found.searched.records);
+    let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
+    print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
+    let limits = spec.limits.at(found.searched.records.iter().map(RunRecord::settings));
+    if let Some(recommendation) = &found.recommended {
+        print_recommendation(recommendation, &series, &found.searched.spec, &spec.limits);
+        outln!("  all runs: {}", directory.join(CSV_FILE).display());
+        print_edge(recommendation, &found.searched.spec, spec, directory);
+        // The user's node is kept away from the limits on purpose.
+        if spec.sweep.node == Node::Bundled {
+            print_near_miss(recommendation, &series, &found.searched.spec, spec);
+        }
+        let id = recommendation.sweep.first_run().ok().map(|run| run.configuration());
+        for (_, decision) in conclusions.decisions() {
+            if decision.recommendation().map(|best| best.run().configuration()) == id {
+                output::answer::print(&answer::lines(decision, conclusions), conclusions, directory);
+            }
+        }
+        return;
+    }
+    if found.checks > 0 {
+        outln!("no candidate was confirmed; all runs are in {}", directory.display());
+        return;
+    }
+    outln!("no configuration reliably meets {limits}");
+    if let Some(failed) = found.searched.records.iter().find(|record| !record.is_ok()) {
+        let failures = found.searched.records.iter().filter(|record| !record.is_ok()).count();
+        print_sentence(&format!("{} failed; the first: {}", count(failures, "run"), failed.measured.reason));
+    }
+    let answers =
+        advice::answers(&series, &[limits], Some(Described { spec: &found.searched.spec, folder: None }));
+    let answers: String =
+        answers.into_iter().map(|answer| output::format_advice(answer, None) + "\n").collect();
+    print_details(&(sentences(&Warning::lateness(&series)) + &answers), MAX_ADVICE_ROWS, extent);
+}
+
+/// Prints the recommendation, its evidence, and the command that repeats it.
+fn print_recommendation(
+    recommendation: &Recommendation,
+    series: &[Series<'_>],
+    searched: &SweepSpec,
+    limits: &Limits,
+) {
+    let Recommendation { configuration, sweep } = recommendation;
+    outln!("\nrecommended: {}", describe_configuration(sweep, searched));
+    let run = sweep.first_run().ok();
+    let settings = || run.iter().map(|run| &run.settings);
+    print_sentence(&format!("  meets {}", limits.at(settings())));
+    limits.disclaimer(settings()).iter().for_each(|text| print_sentence(&format!("  this is {text}")));
+    let id = run.as_ref().map(RunSpec::configuration);
+    let runs = series
+        .iter()
+        .flat_map(|one| one.records.iter().copied())
+        .filter(|one| Some(one.run.configuration()) == id);
+    print_sentence(&format!(
+        "  {}: {}",
+        searched.engine,
+        answer::medians(&Candidate { assessed: configuration.clone(), runs: runs.collect() })
+    ));
+    outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
+    if let Some(command) = sweep.test_command(&invocation::program(), limits) {
+        outln!("  to test it: {command}");
+    }
+}
+
+/// Says if a recommended value is the highest or the lowest that was tried, with the command that searches beyond.
+fn print_edge(recommendation: &Recommendation, searched: &SweepSpec, spec: &TuneSpec, directory: &Path) {
+    for (parameter, chosen) in recommendation.sweep.grid.own_first() {
+        let Some(Edge { side, beyond }) =
+            Edge::find(parameter, &chosen[0], searched.grid.values(parameter), spec)
+        else {
+            continue;
+        };
+        print_sentence(&format!("the best value of {} is the {side} that was tried", parameter.words()));
+        let values = match parameter {
+            Parameter::User(name) => ["--param".to_owned(), format!("{name}={beyond}")],
+            _ => ["--batch-timeout".to_owned(), beyond],
+        };
+        let folder = directory.components().as_path().display().to_string();
+        let mut words = vec![
+            "tune".to_owned(),
+            "--spec".to_owned(),
+            folder.clone(),
+            "--out".to_owned(),
+            format!("{folder}-more"),
+        ];
+        words.extend(values);
+        if let Some((name, _)) =
+            MINIMIZE[1..].iter().find(|(_, metric)| *metric == spec.minimize && *metric != Metric::MsgsPerOp)
+        {
+            words.extend(["--minimize".to_owned(), (*name).to_owned()]);
+        }
+        outln!("  to go on: {} {}", invocation::program(), shell::join(&words));
+    }
+}
+
+/// Prints the best near miss: a configuration that beats the recommended one and met the limits in several
+/// runs, but by too small a margin to be confirmed.
+fn print_near_miss(
+    recommendation: &Recommendation,
+    series: &[Series<'_>],
+    searched: &SweepSpec,
+    spec: &TuneSpec,
+) {
+    let advice = Advice::on(series, spec.limits);
+    let is_near_miss =
+        |one: &&Assessed| one.runs > 1 && one.configuration() != recommendation.configuration.configuration();
+    let Some(best) = advice.contender(series, spec.minimize).filter(is_near_miss) else { return };
+    let runs: Vec<&RunSpec> = best.runs(series).into_iter().map(|record| &record.run).collect();
+    let Some(mut sweep) = SweepSpec::like(Some(searched), &runs) else { return };
+    sweep.grid.repetitions = PROOF as u32;
+    print_sentence(&format!(
+        "better, but too close to a limit for a verdict: {}",
+        answer::medians(&Candidate { assessed: best.clone(), runs: best.runs(series) })
+    ));
+    outln!("  to decide it with {PROOF} runs: {}", invocation::as_typed(&sweep.command(None), None));
+}
+
+/// Formats the single configuration of `sweep`, omitting settings that did not vary in `searched`.
+fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
+    let is_searched = |(parameter, _): &&(Parameter, Vec<Choice>)| {
+        !matches!(parameter, Parameter::Setting(_)) || searched.grid.values(parameter).len() > 1
+    };
+    let word = |(parameter, values): &(Parameter, Vec<Choice>)| match parameter {
+        Parameter::User(name) => format!("{name}={}", values[0].text),
+        Parameter::BatchTimeout if sweep.node != Node::Bundled => {
+            format!("a batch timeout of {}", values[0].text.replace("ms", " ms"))
+        }
+        _ => format!("--{} {}", parameter.name().replace('_', "-"), values[0].text),
+    };
+    let words: Vec<String> = sweep.grid.own_first().filter(is_searched).map(word).collect();
+    match &sweep.node {
+        Node::Bundled => words.join(" "),
+        Node::Program(_) => {
+            format!("{} with {}", sweep.label.clone().unwrap_or_else(|| sweep.node.shown()), words.join(", "))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn details_are_cut_between_sentences() {
+        let text = "one\n  two,\n    continued\n  three\n";
+        assert_eq!((first_rows(text, 2), first_rows(text, 4)), ("one\n  two,\n    continued\n", text));
+    }
+}
