@@ -138,6 +138,13 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
+# The latest release.
+RELEASED ?= fa0a4201
+
+.PHONY: api
+api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)
+	.ci/api $(RELEASED)
+
 .PHONY: lint-scripts
 lint-scripts: ## Lint Python, Go, JavaScript and shell (needs ruff, mypy, shellcheck and Go)
 	.ci/lint-scripts
