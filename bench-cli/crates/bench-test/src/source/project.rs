@@ -145,7 +145,7 @@ impl Purpose<'_> {
         narrow(&[&spaced(letter)]);
         if ["3d", "3e"].contains(&challenge) {
             // These two have the titles "Efficient Broadcast, Part I" and "Part II", and one node often solves both.
-            if narrow(&["efficien"]) {
+            if narrow(&["effic"]) {
                 narrow(if letter == "d" { &[" 1 ", " i "] } else { &[" 2 ", " ii "] });
             }
             narrow(&[" 3 d ", " 3 e "]);
