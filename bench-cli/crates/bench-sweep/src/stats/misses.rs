@@ -6,7 +6,7 @@ use super::distribution::{satterthwaite, t_two_sided};
 use super::groups::{Group, Groups};
 use super::least_squares::Line;
 
-/// The probability that noise alone makes some miss of a line significant.
+/// The probability that normal noise makes some miss of a line significant. Skewed noise does so more often.
 const SIGNIFICANCE: f64 = 0.05;
 
 /// Returns how far a line may be from a latency in milliseconds: a tenth of it, or the 1 ms to which it is rounded.
