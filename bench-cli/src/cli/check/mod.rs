@@ -94,15 +94,17 @@ impl CheckCommand {
                 errln!("Note: the run has no history.edn, so the verdict is that of its results.edn.");
                 validity.exit_status()
             }
-            _ => check(&self.args, print)?,
+            _ => check(&self.args, self.challenge.is_some(), print)?,
         };
         Ok(ExitCode::from(figures::report(stored.as_ref(), self.challenge, status)))
     }
 }
 
 /// Checks the history, passes its results to `on_results`, and explains them on stderr. Returns the exit status.
+/// A missed limit is left to the caller if that `judges_limits`.
 pub(super) fn check(
     args: &CheckArgs,
+    judges_limits: bool,
     on_results: impl FnOnce(&Value) -> anyhow::Result<()>,
 ) -> anyhow::Result<u8> {
     let mut run = match RecordedRun::read(&args.history, args.workload) {
@@ -191,6 +193,7 @@ pub(super) fn check(
         .under(Circumstance::UnknownNodes, history.nodes().is_empty());
     let judgement = judge(&evidence, Policy::TEST);
     let others = judgement.findings().iter().filter(|finding| !is_breach(finding));
+    let others = others.filter(|finding| !(judges_limits && finding.cause == Cause::Limits));
     let others: Vec<String> = others.filter_map(paragraph).collect();
     others.iter().for_each(|problem| errln!("\n{problem}"));
     let problems = [breaches, others].concat().join("\n\n");

@@ -178,7 +178,7 @@ impl Printer {
 
 fn print_interrupted(run: &ExecutedRun) {
     let args = CheckArgs { history: run.directory.clone().unwrap_or_default(), ..CheckArgs::default() };
-    match check::check(&args, |_| Ok(())) {
+    match check::check(&args, false, |_| Ok(())) {
         Ok(0) => outln!("The operations until then are valid."),
         Ok(_) => outln!(
             "\nThe operations until then were checked without last reads, so what seems lost may only have been on \

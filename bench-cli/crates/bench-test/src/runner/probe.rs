@@ -27,6 +27,7 @@ use crate::store::Store;
 use crate::store::log::Log;
 use crate::wire::message;
 use crate::wire::message::Body;
+use crate::wire::protocol_error::ProtocolError;
 
 /// Starts `node` as the first node of the cluster `names`, and returns how long it took to answer `init`.
 pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refusal>> {
@@ -137,7 +138,11 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Pr
     };
     start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, testbed| {
         let (history, breaches) = driver::drive_main_phase(spec, store, log, testbed)?;
-        if let Some((_, line)) = log.refused().first() {
+        // A node for the challenges may have a fixed hub, which is absent here.
+        let peers = node_names(Settings::default().node_count);
+        let is_for_peer =
+            |line: &ProtocolError| matches!(line, ProtocolError::Receiver(name, _) if peers.contains(name));
+        if let Some((_, line)) = log.refused().iter().find(|(_, line)| !is_for_peer(line)) {
             return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
         }
         if let Some((_, breach)) = breaches.first() {

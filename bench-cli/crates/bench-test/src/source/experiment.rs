@@ -187,7 +187,7 @@ impl Source {
         let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
             Some(Effect { constant, change: *change.as_ref().ok()? })
         };
-        let effects = ranked(all.iter().zip(&changes).filter_map(effect).collect());
+        let effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
         let Some(best) = effects.first() else {
             if is_mentioned {
                 return Ok(Vec::new());
@@ -360,8 +360,10 @@ fn no_timer(evidence: &str) -> UsageError {
 }
 
 /// Drops the effects that may be noise, and sorts the others, the likeliest batch timeout first.
-fn ranked(mut effects: Vec<Effect<'_>>) -> Vec<Effect<'_>> {
-    effects.retain(|effect| effect.size() >= MIN_EFFECT);
+fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
+    // In real time, each launch shifts the timers differently, even with one seed.
+    let least = if clock == ClockKind::Real { 2.0 * MIN_EFFECT } else { MIN_EFFECT };
+    effects.retain(|effect| effect.size() >= least);
     effects.sort_by(|a, b| b.delays().cmp(&a.delays()).then(b.size().total_cmp(&a.size())));
     effects
 }
