@@ -4,7 +4,7 @@ use std::fs;
 
 use predicates::prelude::*;
 
-use crate::common::{Place, assert_cli, program, stderr, stdout};
+use crate::common::{Place, assert_cli, fake, program, stderr, stdout, tools};
 
 #[test]
 fn an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
@@ -89,4 +89,27 @@ fn the_script_of_maelstrom_without_its_jar_is_not_the_default_runs() {
     assert!(said.contains("inside bench-cli"), "{said}");
     fs::write(place.path("maelstrom/lib/maelstrom.jar"), "").unwrap();
     assert!(runs().contains("maelstrom/maelstrom test "), "{}", runs());
+}
+
+#[test]
+fn each_engine_names_the_other_where_that_helps() {
+    let under_maelstrom =
+        |runs| stderr(&Place::new().sweep(&["--batch-timeout", "50", "--runs", runs]).output().unwrap());
+    assert!(under_maelstrom("5").contains("\nfaster: --") && !under_maelstrom("1").contains("faster:"));
+    let place = Place::new();
+    let mut sweep = place.bench(&[
+        "sweep",
+        "--engine",
+        "simulated",
+        "--challenge",
+        "3e",
+        "--batch-timeout",
+        "300",
+        "--out",
+        "out",
+    ]);
+    let mut said = || stdout(&sweep.output().unwrap());
+    assert!(!said().contains("to confirm it"));
+    let said = stdout(&sweep.env("MAELSTROM", fake()).env("PATH", tools()).output().unwrap());
+    assert!(said.contains(" confirm out --engine maelstrom --runs 3 --limit 3e\n"), "{said}");
 }

@@ -16,6 +16,8 @@ struct Mock {
     running: Mutex<(usize, usize)>,
     deadlines: Mutex<Vec<Duration>>,
     tries: AtomicU32,
+    /// When the operations of each run began.
+    beginnings: Mutex<Vec<tokio::time::Instant>>,
 }
 
 impl Execute for Mock {
@@ -38,9 +40,16 @@ impl Execute for Mock {
             running.0 += 1;
             running.1 = running.1.max(running.0);
         }
-        progress.enter(Phase::Operations);
-        self.deadlines.lock().unwrap().push(request.deadline);
         let ms = request.run.batch_timeout_ms().unwrap();
+        if ms == 42 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        progress.enter(Phase::Operations);
+        while request.directory.join(hold::FILE).exists() && ms == 42 {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+        self.beginnings.lock().unwrap().push(tokio::time::Instant::now());
+        self.deadlines.lock().unwrap().push(request.deadline);
         assert_ne!(ms, 13, "the test's panic");
         if ms % 10 == 7 {
             // The directory of a run that is tried again is empty.
@@ -228,6 +237,15 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
 async fn a_wave_starts_only_when_the_one_before_has_ended() {
     let log = bench(&[10, 20, 30], 2, Log { has_waves: true, ..Log::default() }).await.log;
     assert_eq!(log.lines[..5], ["start 0", "start 1", "end 0 invalid", "end 1 invalid", "start 2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_runs_of_a_wave_begin_together_although_they_are_launched_in_turn() {
+    let (begin, runs) = (tokio::time::Instant::now(), cores().get() + 1);
+    let bench = bench(&vec![42; runs], runs, Log { has_waves: true, ..Log::default() }).await;
+    let beginnings = bench.mock.beginnings.lock().unwrap();
+    assert!(beginnings[0] - begin >= Duration::from_millis(20), "a launch takes 10 ms");
+    assert!(beginnings[runs - 1] - beginnings[0] <= Duration::from_millis(2));
 }
 
 #[tokio::test(start_paused = true)]
