@@ -159,8 +159,12 @@ fn the_runner_raises_its_soft_limit_on_open_files() {
     let run = |limit: &str, status: i32| {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let bin = directory.path().join("node.sh");
-        // `init` is sent once all nodes are launched.
-        program(&bin, "#!/bin/sh\nread -r init\nexit 3\n");
+        // The node crashes at `topology`, which is sent once all nodes are launched.
+        let reply = r#"s/.*"src":\("[^"]*"\).*"dest":\("[^"]*"\).*/{"src":\2,"dest":\1,"body":{"type":"init_ok","in_reply_to":1}}/"#;
+        program(
+            &bin,
+            &format!("#!/bin/sh\nread -r init\necho \"$init\" | sed '{reply}'\nread -r topology\nexit 3\n"),
+        );
         let output = Command::new("sh")
             .args(["-c", &format!("ulimit {limit} 64; exec \"$0\" \"$@\"")])
             .arg(env!("CARGO_BIN_EXE_bench-cli"))

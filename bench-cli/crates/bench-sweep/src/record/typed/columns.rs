@@ -106,6 +106,10 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
             column.role = Role::Other;
         }
     }
+    // Remarks that repeat, such as `tree` and `star`, name designs.
+    let remarks =
+        all.iter_mut().filter(|column| column.heading.has("note notes comment comments remark remarks"));
+    remarks.filter(|column| column.is_grid(rows)).for_each(|column| column.role = Role::Other);
     let is_leading = |column: &Column| first_metric.is_none_or(|first| column.index < first);
     let timer = all.iter().find(|column| column.is_timer());
     let main = timer.or_else(|| all.iter().find(|column| is_leading(column) && column.can_be_axis(rows)));

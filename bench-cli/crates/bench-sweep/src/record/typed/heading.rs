@@ -53,7 +53,11 @@ pub(super) fn are_quantiles(numbers: &[&str]) -> bool {
 fn remove_limits(words: &mut Vec<String>) {
     let is_marker = |word: &str| ["below", "under", "goal", "target", "limit"].contains(&word);
     let is_number = |word: &str| word.starts_with(|c: char| c.is_ascii_digit());
-    while let Some(at) = words.windows(2).position(|pair| is_marker(&pair[0]) && is_number(&pair[1])) {
+    // Only as the first word is `max` a quantile.
+    let begins = |words: &[String], at: usize| {
+        (is_marker(&words[at]) || at > 0 && words[at] == "max") && is_number(&words[at + 1])
+    };
+    while let Some(at) = (0..words.len().saturating_sub(1)).find(|at| begins(words, *at)) {
         let markers = words[..at].iter().rev().take_while(|word| is_marker(word)).count();
         let lacks_unit = !words[at + 1].ends_with('s');
         let has_unit = lacks_unit && words.get(at + 2).is_some_and(|word| unit_in_ms(word).is_some());
@@ -126,7 +130,8 @@ impl Heading {
         let is_spread = self.has("stddev stdev std sd error ci limit target");
         let is_ratio = self.has(MESSAGES) && self.has("op ops operation operations request req");
         if self.has("bytes byte b") && self.has("op ops operation") {
-            return if is_spread { Role::Aside } else { Role::BytesPerOp };
+            // The words of `kB` are `k` and `b`.
+            return if is_spread || self.has("k ki m mi") { Role::Aside } else { Role::BytesPerOp };
         }
         if is_ratio || self.has("mpo msgsperop") {
             let is_other = is_spread || self.has("all client clients");

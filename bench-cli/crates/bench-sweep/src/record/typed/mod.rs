@@ -142,6 +142,12 @@ impl Reader {
         let needed = self.needed_cells(table);
         for (index, block) in table.blocks.iter().enumerate() {
             let is_first = index == 0;
+            // A remark between two rows takes one line. A heading or a paragraph takes more, and ends the table.
+            let above = table.blocks[..index].last().and_then(|above| above.rows.last());
+            if !has_sections && block.title.is_some() && above.is_some_and(|row| block.line > row.line + 2) {
+                self.left_out.push(format!("the rows from line {} (no header)", block.line));
+                return;
+            }
             self.parts.push(Part {
                 title: block.title.clone().or_else(|| table.title.clone().filter(|_| is_first)),
                 line: if is_first { table.header.line } else { block.line },

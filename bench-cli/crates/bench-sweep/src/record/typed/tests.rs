@@ -44,6 +44,7 @@ fn every_spelling_gives_the_same_points() {
         "Metric,A,B\ninterval,50,300\nmedian,205.5,1234\n",
         "|timeout|median (<1s)|max (target: < 2 s)|\n|goal|< 1 s|< 2 s|\n|50|205.5|320|\n|300|1234|1320|\n",
         "|timeout|median|\n|50|205.5|\n|300|1234|\n\nRun `a | b` 2 times.\n\n|#|Challenge|Done|\n|1|Echo|yes|\n",
+        "timeout,median (max 1s)\n50,205.5\n300,1234\n",
         "timeout   median   notes\n50        205.5    first try\n300       1234\n",
     ] {
         assert_eq!(points(text), [[Some(50.0), Some(205.5)], [Some(300.0), Some(1234.0)]], "{text}");
@@ -117,6 +118,7 @@ fn rows_are_repetitions_only_if_nothing_known_differs() {
         ("timeout,max\n1,5\ntimeout,max\n1,6\n", ["line 1 #1", "line 3 #1"]),
         ("design,timeout,max\ntree,1,5\nstar,1,6\n", ["table tree #1", "table star #1"]),
         ("timeout,max,engine\n1,5,real\n1,6,simulated\n", ["table real #1", "table simulated #1"]),
+        ("timeout,max\n1,5\n# after lunch\n2,6\n", ["table #1", "table #1"]),
         ("timeout,max,fast\n1,5,yes\n1,6,no\n", ["table #1", "table #2"]),
         ("topology,timeout,max\ntotal,1,5\ngrid,1,6\nAverage,1,5.5\n", ["table total #1", "table grid #1"]),
     ] {
@@ -124,6 +126,15 @@ fn rows_are_repetitions_only_if_nothing_known_differs() {
     }
     let notes = table("|timeout|max|\n|1|5|\n|2|6|\n\n|Fanout|msgs/op|\n|2|10|\n").notes;
     assert_eq!(notes[1], "left out: the table at line 5 (other headings)");
+    let notes = table("|timeout|max|\n|100|5|\n|200|6|\n\n## Fanout\n\n|2|10|\n").notes;
+    assert_eq!(notes[1], "left out: the rows from line 7 (no header)");
+    assert_eq!(series("timeout,max,notes\n1,5,a\n1,6,b\n2,7,a\n2,8,b\n")[..2], ["table a #1", "table b #1"]);
+}
+
+#[test]
+fn kilobytes_are_not_bytes() {
+    let bytes = |heading| table(&format!("timeout,max,{heading}\n1,5,2\n2,6,3\n")).records[0].bytes_per_op();
+    assert_eq!([bytes("B/op"), bytes("kB/op"), bytes("KiB per op")], [Some(2.0), None, None]);
 }
 
 #[test]
