@@ -3,6 +3,8 @@
 //! If the timers of a tree line up, a run is a third faster. Such a run would inflate a standard deviation, although
 //! it is no sign of slow ones. So only the slowest group of runs sets the level and the noise.
 
+use std::f64::consts::SQRT_2;
+
 use super::groups::{Group, Groups};
 
 /// The smallest relative gap between two groups of runs.
@@ -27,13 +29,24 @@ pub(crate) struct SlowGroup {
 }
 
 impl SlowGroup {
-    /// Cuts `values` at the first gap that is twice as wide as the range above it. Returns `None` if there are none.
-    pub fn new(mut values: Vec<f64>) -> Option<SlowGroup> {
+    /// Finds the slow group of each configuration that has runs. A gap that the noise within the groups explains
+    /// separates none: else the slower of two runs would set the level, and the noise would count twice.
+    pub fn of_each(runs: &[Vec<f64>]) -> Vec<Option<SlowGroup>> {
+        let narrow: Vec<_> = runs.iter().map(|values| SlowGroup::new(values.clone(), MIN_GAP)).collect();
+        let recut = |(values, own): (&Vec<f64>, &Option<SlowGroup>)| {
+            let explained = DEVIATIONS * SQRT_2 * own.as_ref()?.noise(narrow.iter().flatten());
+            SlowGroup::new(values.clone(), explained.max(MIN_GAP))
+        };
+        runs.iter().zip(&narrow).map(recut).collect()
+    }
+
+    /// Cuts `values` at the first gap above `min_gap` that is twice as wide as the range above it.
+    fn new(mut values: Vec<f64>, min_gap: f64) -> Option<SlowGroup> {
         values.sort_by(|a, b| b.total_cmp(a));
         let highest = *values.first()?;
         let cut = values
             .windows(2)
-            .position(|pair| pair[0] - pair[1] > (MIN_GAP * highest).max(2.0 * (highest - pair[0])));
+            .position(|pair| pair[0] - pair[1] > (min_gap * highest).max(2.0 * (highest - pair[0])));
         values.truncate(cut.map_or(values.len(), |index| index + 1));
         Some(SlowGroup { group: Group { x: 0.0, ys: values }, has_faster: cut.is_some() })
     }
@@ -45,6 +58,11 @@ impl SlowGroup {
     /// Returns the value that a further run should stay below. The noise is pooled over the similar ones of `all`,
     /// which includes this group. `bias` is a relative error that is independent of the noise.
     pub fn ceiling<'a>(&self, all: impl Iterator<Item = &'a SlowGroup>, bias: f64) -> f64 {
+        let margin = (DEVIATIONS * self.noise(all)).hypot(bias);
+        (self.level() * (1.0 + margin)).max(self.group.ys[0] * (1.0 + bias / 2.0))
+    }
+
+    fn noise<'a>(&self, all: impl Iterator<Item = &'a SlowGroup>) -> f64 {
         let level = self.level();
         let similar = all
             .filter(|other| (level / MAX_POOLED_RATIO..=level * MAX_POOLED_RATIO).contains(&other.level()));
@@ -54,8 +72,7 @@ impl SlowGroup {
         let groups = Groups::of(&points.collect::<Vec<_>>());
         let (weight, measured) =
             (groups.degrees_of_freedom() as f64, groups.relative_noise().unwrap_or_default());
-        let noise = ((PRIOR_NOISE.powi(2) + weight * measured.powi(2)) / (1.0 + weight)).sqrt();
-        (level * (1.0 + (DEVIATIONS * noise).hypot(bias))).max(self.group.ys[0] * (1.0 + bias / 2.0))
+        ((PRIOR_NOISE.powi(2) + weight * measured.powi(2)) / (1.0 + weight)).sqrt()
     }
 }
 
@@ -64,8 +81,17 @@ mod tests {
     use super::*;
 
     fn ceiling(values: &[f64]) -> f64 {
-        let group = SlowGroup::new(values.to_vec()).unwrap();
+        let group = SlowGroup::of_each(&[values.to_vec()]).remove(0).unwrap();
         group.ceiling([&group].into_iter(), 0.0)
+    }
+
+    #[test]
+    fn a_gap_separates_groups_only_among_quiet_runs() {
+        let has_faster = |others: [f64; 4]| {
+            SlowGroup::of_each(&[vec![872.0, 977.0], others.to_vec()])[0].as_ref().unwrap().has_faster
+        };
+        assert!(has_faster([700.0, 705.0, 710.0, 715.0]));
+        assert!(!has_faster([660.0, 700.0, 730.0, 770.0]));
     }
 
     #[test]

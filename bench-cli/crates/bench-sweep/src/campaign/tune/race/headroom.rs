@@ -21,10 +21,8 @@ impl Race {
         let room = if self.space.engine() == EngineKind::Maelstrom { 0.0 } else { ROOM_FOR_MAELSTROM };
         self.candidates.iter_mut().for_each(|one| one.loads.clear());
         for (metric, limit) in self.limits.goal().bounds {
-            let group = |index| {
-                SlowGroup::new(self.evidence(index).iter().filter_map(|run| metric.of(run)).collect())
-            };
-            let groups: Vec<Option<SlowGroup>> = (0..self.candidates.len()).map(group).collect();
+            let values = |index| self.evidence(index).iter().filter_map(|run| metric.of(run)).collect();
+            let groups = SlowGroup::of_each(&(0..self.candidates.len()).map(values).collect::<Vec<_>>());
             let ceiling = |own: &SlowGroup| own.ceiling(groups.iter().flatten(), room);
             let mut ceilings: Vec<f64> =
                 groups.iter().map(|own| own.as_ref().map_or(f64::INFINITY, ceiling)).collect();
