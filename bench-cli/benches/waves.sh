@@ -19,7 +19,10 @@ seconds() {
 sweep --batch-timeout "$timeouts" --runs 1 --time-limit 2s --recovery 5s -q --out "$work/builds" >/dev/null
 flags="--spec $work/builds --runs 3 --time-limit 20s --recovery 10s"
 # shellcheck disable=SC2086 # the flags are words
-sweep $flags --out "$work/waves" && sweep $flags --jobs 1 --out "$work/serial"
+{
+    sweep $flags --out "$work/waves"
+    sweep $flags --jobs 1 --out "$work/serial"
+}
 waves=$(seconds "$work/waves") serial=$(seconds "$work/serial")
 "$bench" plot "$work/waves" --format markdown
 "$bench" plot "$work/serial" --format markdown

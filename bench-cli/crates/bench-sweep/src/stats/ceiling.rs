@@ -29,8 +29,8 @@ pub(crate) struct SlowGroup {
 }
 
 impl SlowGroup {
-    /// Finds the slow group of each configuration that has runs. A gap that the noise within the groups explains
-    /// separates none: else the slower of two runs would set the level, and the noise would count twice.
+    /// Finds the slow group of each configuration that has runs. A gap must exceed the pooled noise.
+    /// Otherwise the slower of two noisy runs would set the level, and the noise would count twice.
     pub fn of_each(runs: &[Vec<f64>]) -> Vec<Option<SlowGroup>> {
         let narrow: Vec<_> = runs.iter().map(|values| SlowGroup::new(values.clone(), MIN_GAP)).collect();
         let recut = |(values, own): (&Vec<f64>, &Option<SlowGroup>)| {
