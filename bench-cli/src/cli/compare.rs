@@ -5,11 +5,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::bail;
-use bench_report::comparison::{Comparison, Shown};
-use bench_report::overview::{Overview, Unfinished, sections_markdown, sections_text};
+use bench_report::formats::{self, data, markdown};
+use bench_report::plot;
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
-use bench_report::{bytes, comparison, failures, markdown, plot, ranking, slopes, summary};
+use bench_report::sentences::standings::{Overview, Unfinished};
+use bench_report::sentences::{bytes, failures, slopes};
+use bench_report::tables::cells;
+use bench_report::tables::comparison::{Comparison, Shown};
 use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
@@ -69,6 +72,9 @@ pub struct CompareArgs {
     /// Ignore differences up to this, such as 5% [default: 2%]
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub(super) threshold: Option<f64>,
+    /// Whether the table of designs comes before the verdict, as in `plot`.
+    #[arg(skip)]
+    pub(super) begins_with_designs: bool,
 }
 
 /// Parses a percentage such as `5%` into a fraction.
@@ -111,6 +117,13 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     Ok(outcome.finish())
 }
 
+impl CompareArgs {
+    /// Returns what precedes and what follows the differences, of which one is the table of `designs`.
+    fn place_designs(&self, designs: String) -> [String; 2] {
+        if self.begins_with_designs { [designs, String::new()] } else { [String::new(), designs] }
+    }
+}
+
 impl DifferencesFormat {
     /// Prints lines that are no part of the result, so that stdout stays a valid JSON or Markdown document.
     pub(super) fn note(self, lines: &str) {
@@ -139,7 +152,7 @@ impl Outcome {
     }
 }
 
-/// Prints the differences, and then the best configurations of `combined`. With these, the sweeps need no pairs.
+/// Prints the differences, and the answer of each sweep of `combined`. With `combined`, the sweeps need no pairs.
 pub(super) fn report(
     args: &CompareArgs,
     all: &Sweeps,
@@ -148,10 +161,14 @@ pub(super) fn report(
     if args.subset.subset && !args.fail_on_regression {
         no_effect::warn("--subset", "without --fail-on-regression");
     }
-    let Sweeps { stored, labels, .. } = all;
+    let Sweeps { stored, labels, runs, .. } = all;
     let question = CompareOptions::of_limits(all.deciding_limits(), args.threshold.unwrap_or(NEGLIGIBLE));
-    let gated: Vec<_> =
-        stored.iter().zip(labels).map(|(sweep, label)| GatedSweep::new(label, sweep)).collect();
+    let gated: Vec<_> = stored
+        .iter()
+        .zip(labels)
+        .zip(runs)
+        .map(|((sweep, label), runs)| GatedSweep::new(label, sweep, runs))
+        .collect();
     let sweeps: Vec<&[RunRecord]> = stored.iter().map(|sweep| sweep.records.as_slice()).collect();
     let names = Names::among_sweeps(all.records().map(|record| &record.run));
     let mut groups: Vec<Vec<Series<'_>>> =
@@ -202,7 +219,7 @@ pub(super) fn report(
     };
     let reported = || (0..others.len()).filter(is_reported);
     let new_failures: Vec<_> = others.iter().map(|other| new_failures(&groups[0], other)).collect();
-    let axis = summary::axis_title(&groups[0]);
+    let axis = cells::axis_title(&groups[0]);
     let comparison = |index: usize| Comparison {
         first: &labels[0],
         other: &labels[index + 1],
@@ -212,19 +229,28 @@ pub(super) fn report(
         axis: &axis,
     };
     let comparisons: Vec<Comparison<'_>> = reported().map(comparison).collect();
-    let standings: Vec<_> = reported().map(|index| standings(&limits, &groups[0], &others[index])).collect();
+    let standings: Vec<_> = reported()
+        .map(|index| {
+            let mut standings = standings(&limits, &groups[0], &others[index]);
+            for standing in &mut standings {
+                standing.use_answers([&runs[0], &runs[index + 1]]);
+            }
+            standings
+        })
+        .collect();
     let unfinished: Vec<_> =
         gated.iter().zip(labels).filter_map(|(sweep, label)| unfinished(sweep, label)).collect();
     let overview = Overview { comparisons: &comparisons, standings: &standings, unfinished: &unfinished };
     // An undecided gate has already said which sweep is unfinished.
     let is_undecided = matches!(gates.as_slice(), [Gate::Undecided(_)]);
     let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
-    let failed: Vec<String> =
+    let mut failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
+    failed.extend(labels.iter().zip(runs).flat_map(|(label, runs)| failures::beside_rows(label, runs)));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
     let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };
-    let range = combined.map_or(FitRange::ALL, |combined| combined.conclusions().fit_range());
+    let range = combined.map_or(FitRange::ALL, |combined| combined.fit_range());
     let beside_first = |index: usize| {
         // The figure may have another axis than the tests.
         let drawn: &[(String, Vec<Series<'_>>)] = match combined {
@@ -249,32 +275,41 @@ pub(super) fn report(
         DifferencesFormat::Text => {
             let verdicts =
                 answers(gate::text) + &verdicts.iter().map(|line| wrapped(line, width)).collect::<String>();
-            let best = combined.map(|combined| ranking::text(combined, output::width())).unwrap_or_default();
+            let best = combined
+                .map(|combined| formats::terminal::comparison::rankings(combined, output::width()))
+                .unwrap_or_default();
             let failed: String = failed.iter().map(|line| wrapped(line, width)).collect();
+            let [first, last] = args.place_designs(best);
             let text = format!(
-                "{verdicts}\n{}{}{}{best}{failed}",
+                "{first}{verdicts}\n{}{}{}{last}{failed}",
                 prose.text(width),
-                sections_text(&slopes, width),
-                comparison::text(&comparisons, shown, width)
+                formats::terminal::comparison::sections_text(&slopes, width),
+                formats::terminal::comparison::text(&comparisons, shown, width)
             );
             outln!("{}", text.trim_matches('\n'));
             let has_scrolled = terminal::columns().is_some() && text.lines().count() > SCREEN_LINES;
             reminder = Some(verdicts).filter(|verdicts| has_scrolled && !verdicts.is_empty());
         }
         DifferencesFormat::Json => {
-            let sizes: Vec<_> = reported().map(|index| bytes::json(&sizes[index], limits_bytes)).collect();
+            let sizes: Vec<_> =
+                reported().map(|index| data::comparison::bytes_json(&sizes[index], limits_bytes)).collect();
             out!("{}", overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?)
         }
         DifferencesFormat::Markdown => {
             let failed: String =
                 failed.iter().map(|line| format!("\n{}\n", markdown::escape(line))).collect();
-            let tables = comparison::markdown(&comparisons, shown);
+            let tables = markdown::comparison::markdown(&comparisons, shown);
             let verdicts: String =
                 verdicts.iter().map(|line| format!("**{}**\n\n", markdown::escape(line))).collect();
-            let slopes = sections_markdown(&slopes);
-            let best =
-                combined.map(|combined| format!("\n{}", ranking::markdown(combined))).unwrap_or_default();
-            out!("{}{verdicts}{}{slopes}{tables}{best}{failed}", answers(gate::markdown), prose.markdown());
+            let slopes = markdown::comparison::sections_markdown(&slopes);
+            let best = combined.map(markdown::comparison::rankings).unwrap_or_default();
+            let [first, last] = args.place_designs(best);
+            let gap = if last.is_empty() { "" } else { "\n" };
+            out!(
+                "{first}{}{verdicts}{}{slopes}{tables}{gap}{last}{failed}",
+                answers(gate::markdown),
+                prose.markdown()
+            );
         }
     }
     if args.format != DifferencesFormat::Text && !gates.is_empty() {

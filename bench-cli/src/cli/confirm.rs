@@ -3,7 +3,10 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_report::confirm::{Confirmation, LEGEND};
+use bench_report::formats::markdown;
+use bench_report::sentences;
+use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
+use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::confirm;
@@ -66,8 +69,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let recorded = read(&args.csv)?;
     let limits = args.limits.for_runs(&recorded.records, recorded.spec.as_ref());
     let folder = recorded.csv.with_file_name("");
-    let follow_up = answer::read(&folder, recorded.spec.as_ref(), &recorded.records);
-    let conclusions = conclude(&recorded.records, View::new(&limits)).followed_by(&follow_up);
+    let runs = SweepRuns::read(&recorded);
+    args.engine.recall(folder::maelstrom_in(&folder));
+    let conclusions = conclude(&runs, View::new(&limits));
     let recommended = confirm::chosen(&recorded, &conclusions)?;
     let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();
     let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name("confirm"));
@@ -97,7 +101,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     if confirm::is_another_build(&recorded, &directory)? {
         warnings.push(Warning::another_build());
     }
-    outln!("{}\n", bench_report::confirm::sheet(&confirmations).text(0, output::width()));
+    outln!("{}\n", confirmation::sheet(&confirmations).text(0, output::width()));
     out!("{}", wrap::wrapped(LEGEND, output::width()));
     for warning in &warnings {
         out!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
@@ -105,7 +109,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
-        [(CONFIRMATION, bench_report::confirm::markdown(&confirmations, &warnings, &command))],
+        [(CONFIRMATION, markdown::confirmation::markdown(&confirmations, &warnings, &command))],
     )?;
     outln!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
     let undecided = records.iter().filter(|record| record.is_undecided()).count();
@@ -114,8 +118,8 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     }
     let all = confirmations.iter().all(Confirmation::is_confirmed);
     if all {
-        answer::print(&bench_report::answer::all(&conclusions), &conclusions, &folder);
+        answer::print(&sentences::answer::all(&conclusions), &conclusions, &folder);
     }
-    outln!("{}", bench_report::confirm::verdict(&confirmations));
+    outln!("{}", confirmation::verdict(&confirmations));
     Ok(if all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
-use bench_report::markdown::escape;
-use bench_sweep::analysis::{View, conclude};
+use bench_report::formats::markdown::escape;
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
 use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required};
 use bench_test::out;
@@ -48,13 +48,18 @@ impl FailIfArgs {
     pub fn evaluate(
         &self,
         sweep: &StoredSweep,
+        runs: &SweepRuns,
         limits: &LimitArgs,
         adjust: impl FnOnce(GatedSweep<'_>) -> GatedSweep<'_>,
     ) -> Option<Gate> {
         self.given().then(|| {
             let limits = limits.for_runs(&sweep.records, sweep.spec.as_ref());
-            let conclusions = conclude(&sweep.records, View::new(&limits));
-            gate::conditions(&adjust(GatedSweep::new(&name(sweep), sweep)), &self.conditions, &conclusions)
+            let conclusions = conclude(runs, View::new(&limits));
+            gate::conditions(
+                &adjust(GatedSweep::new(&name(sweep), sweep, runs)),
+                &self.conditions,
+                &conclusions,
+            )
         })
     }
 }
@@ -105,9 +110,27 @@ pub(super) fn exit_status<'a>(gates: impl IntoIterator<Item = &'a Gate>) -> Exit
 }
 
 /// Returns the exit status for the gate of one sweep. A run in which the node failed gives 1, as it does without a gate.
-pub(super) fn exit_status_of(sweep: &StoredSweep, gate: &Gate) -> ExitCode {
-    let has_failed = sweep.records.iter().any(|run| run.is_result() && !run.is_ok());
-    if has_failed { ExitCode::FAILURE } else { exit_status([gate]) }
+pub(super) fn exit_status_of(runs: &SweepRuns, gate: &Gate) -> ExitCode {
+    if gate::has_failed(runs) { ExitCode::FAILURE } else { exit_status([gate]) }
+}
+
+/// Returns the exit status of a finished sweep without a gate. Says why, if the sweep is undecided.
+pub(super) fn ungated_status(sweep: &StoredSweep, runs: &SweepRuns) -> ExitCode {
+    if has_failed_or_no_result(runs) {
+        return ExitCode::FAILURE;
+    }
+    let killed = sweep.records.iter().filter(|record| record.is_undecided()).count();
+    if killed > 0 {
+        return super::sweep::undecided_status(killed);
+    }
+    let doubt = gate::unexplained_failure(&GatedSweep::new(&name(sweep), sweep, runs));
+    doubt.iter().for_each(print);
+    exit_status(&doubt)
+}
+
+/// Returns whether the node has failed, or the runner has in a row of `sweep.csv`.
+pub(super) fn has_failed_or_no_result(runs: &SweepRuns) -> bool {
+    gate::has_failed(runs) || runs.grid().iter().any(|record| !record.is_ok() && !record.is_undecided())
 }
 
 pub(super) fn print(gate: &Gate) {

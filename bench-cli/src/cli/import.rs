@@ -10,6 +10,7 @@ use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::Sweep;
 use bench_sweep::analysis::{FitRange, names};
+use bench_sweep::analysis::{SweepRuns, conclude};
 use bench_sweep::campaign::import::{self, StoredRun};
 use bench_sweep::campaign::sweep::folder::{csv_of, files_in};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
@@ -84,7 +85,8 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         args.challenge.and_then(|it| Limits::CHALLENGES.into_iter().find(|limits| limits.name == it.name));
     let limits = args.limits.over(own.as_slice(), &records);
     let sweep = Sweep { records: &records, spec: None, axis: None, limits: &limits };
-    let conclusions = sweep.conclude(FitRange::ALL);
+    let runs = SweepRuns::from_rows(&records);
+    let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
     output::print(&conclusions, None, &args.out, Extent::Brief);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
     write_all(sweep, &conclusions, &outputs, &FormatArgs::default(), Plots::Drawn)?.print(Extent::Brief);

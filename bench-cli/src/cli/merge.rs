@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use bench_harness::plural::count;
+use bench_sweep::analysis::SweepRuns;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
@@ -96,17 +97,14 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     if sweep.stopped {
         outln!("then merge again; to execute all missing runs here instead:\n  {}", command(out, ""));
     }
-    let undecided = sweep.records.iter().filter(|record| record.is_undecided()).count();
-    let ok = !sweep.stopped && sweep.records.iter().all(|record| record.is_ok() || record.is_undecided());
+    let lacks_runs = sweep.stopped;
     let stored = gate::stored(merged.sweep, out);
-    if let Some(answer) = args.fail_if.evaluate(&stored, &args.limits, |sweep| sweep) {
+    let runs = SweepRuns::read(&stored);
+    if let Some(answer) = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| sweep) {
         gate::print(&answer);
-        return Ok(gate::exit_status_of(&stored, &answer));
+        return Ok(gate::exit_status_of(&runs, &answer));
     }
-    if ok && undecided > 0 {
-        return Ok(super::sweep::undecided_status(undecided));
-    }
-    Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if lacks_runs { ExitCode::FAILURE } else { gate::ungated_status(&stored, &runs) })
 }
 
 /// Lists the missing runs, with the command that executes them if they belong to a known shard.

@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::ensure;
-use bench_report::parity;
+use bench_report::formats::{data, terminal};
+use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::parity::Parity;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -112,9 +113,11 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     let recorded = args.recorded.as_deref().map(StoredSweep::rows).transpose()?;
     // A new sweep is read back, so that commands can extend it.
     let measured = stored.map(Ok).or_else(|| args.out.as_deref().map(StoredSweep::rows)).transpose()?;
+    let recorded_runs = SweepRuns::from_rows(&reference.records);
+    let measured_runs = measured.as_ref().map_or_else(|| SweepRuns::from_rows(&records), SweepRuns::read);
     let answer = bench_sweep::gate::parity(
-        &gated(recorded.as_ref(), "the recorded runs", &reference.records),
-        &gated(measured.as_ref(), "the new sweep", &records),
+        &gated(recorded.as_ref(), "the recorded runs", &recorded_runs),
+        &gated(measured.as_ref(), "the new sweep", &measured_runs),
         args.subset.required(),
     );
     let parity = Parity::of(&reference.records, &records);
@@ -127,19 +130,21 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
         reference.name
     );
     let engine = records.first().map_or("", |record| record.run.engine.name());
-    let text = |width| parity::text(&parity, &reference.name, engine, &records, width) + &gate::text(&answer);
+    let text = |width| {
+        terminal::parity::text(&parity, &reference.name, engine, &records, width) + &gate::text(&answer)
+    };
     out!("{}", text(output::prose_width()));
     if let Some(out) = &args.out {
-        artifacts::write(out, [(PARITY_TEXT, text(usize::MAX)), (PARITY_CSV, parity::csv(&parity)?)])?;
+        artifacts::write(out, [(PARITY_TEXT, text(usize::MAX)), (PARITY_CSV, data::parity::csv(&parity)?)])?;
     }
     Ok(if let Gate::Fail(_) = answer { ExitCode::FAILURE } else { gate::exit_status([&answer]) })
 }
 
-/// Returns the sweep for the gate: `stored` if it has a folder, or else `records` under `name`.
-fn gated<'a>(stored: Option<&'a StoredSweep>, name: &str, records: &'a [RunRecord]) -> GatedSweep<'a> {
+/// Returns the sweep for the gate: `stored` if it has a folder, or else `runs` under `name`.
+fn gated<'a>(stored: Option<&'a StoredSweep>, name: &str, runs: &'a SweepRuns) -> GatedSweep<'a> {
     stored.map_or_else(
-        || GatedSweep::of_records(name, records),
-        |sweep| GatedSweep::new(&gate::name(sweep), sweep),
+        || GatedSweep::without_plan(name, runs),
+        |sweep| GatedSweep::new(&gate::name(sweep), sweep, runs),
     )
 }
 

@@ -5,11 +5,12 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
+use bench_report::formats::markdown;
 use bench_report::plot::page::Page;
 use bench_report::plot::rename::Rename;
 use bench_report::plot::{Figures, page};
-use bench_report::{Sweep, markdown, plot};
-use bench_sweep::analysis::View;
+use bench_report::{Sweep, plot};
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
@@ -138,24 +139,26 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
-    let Some(answer) = args.fail_if.evaluate(&stored, &args.limits, |sweep| sweep) else {
-        return redraw(args, &stored, own_axis, page).map(|()| ExitCode::SUCCESS);
+    let runs = SweepRuns::read(&stored);
+    let Some(answer) = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| sweep) else {
+        return redraw(args, &stored, &runs, own_axis, page).map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
-        redraw(args, &stored, own_axis, page)?;
+        redraw(args, &stored, &runs, own_axis, page)?;
     }
     if args.formats.has_markdown() {
         errln!("{}", gate::text(&answer).trim_end());
     } else {
         gate::print(&answer);
     }
-    Ok(gate::exit_status_of(&stored, &answer))
+    Ok(gate::exit_status_of(&runs, &answer))
 }
 
 /// Prints the tables of one sweep, and writes its plots.
 fn redraw(
     args: &PlotArgs,
     StoredSweep { csv, records, spec, .. }: &StoredSweep,
+    runs: &SweepRuns,
     own_axis: Option<Parameter>,
     page: Page,
 ) -> anyhow::Result<()> {
@@ -163,15 +166,14 @@ fn redraw(
     let axis = args.axis.resolve(records.iter().map(|record| &record.run))?.or(own_axis);
     let limits = args.limits.for_runs(records, spec.as_ref());
     let sweep = Sweep { records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
-    let follow_up = output::answer::read(&outputs.folder, spec.as_ref(), records);
-    let conclusions = sweep.conclude(args.formats.fit_range()).followed_by(&follow_up);
+    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()));
     let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
     if args.output.is_none() && !args.paper.given() {
         output::answer::write_patches(&conclusions, &outputs.folder)?;
     }
-    if follow_up.source.is_none()
+    if runs.patch_base.is_none()
         && !args.limits.given().is_empty()
         && outputs.folder.join("best.patch").exists()
     {
@@ -180,7 +182,7 @@ fn redraw(
         );
     }
     if is_table {
-        out!("{}", markdown::medians(&conclusions));
+        out!("{}", markdown::summary::medians(&conclusions));
     } else {
         output::print(&conclusions, spec.as_ref(), &outputs.folder, extent);
     }
@@ -241,6 +243,7 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
         subset: args.subset,
         all: args.verbose,
         threshold: None,
+        begins_with_designs: true,
     };
     let outcome = compare::report(&compared, &sweeps, Some(&combined))?;
     let svg = match &args.plot {

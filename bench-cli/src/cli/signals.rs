@@ -2,11 +2,10 @@
 //!
 //! If SIGHUP was ignored when this process started, it stays ignored, so that `nohup` protects a sweep.
 
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bench_sweep::supervise::stop::{Stop, StopSignal};
-use bench_test::errln;
+use bench_test::{errln, signals};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use tokio::sync::watch;
@@ -30,8 +29,9 @@ pub(super) fn mark_runs_finished() {
 /// Installs the signal handlers. The first signal prints `notice` and requests [`Stop::Soon`]; the second
 /// requests [`Stop::Now`].
 pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
-    let stopping = [SIGINT, SIGTERM].into_iter().chain((!is_sighup_ignored()).then_some(SIGHUP));
+    let stopping = [SIGINT, SIGTERM].into_iter().chain((!signals::is_hup_ignored()).then_some(SIGHUP));
     let mut signals = Signals::new(stopping)?;
+    signals::take_over();
     let (sender, receiver) = watch::channel(Stop::No);
     std::thread::spawn(move || {
         let mut stops = [Stop::Soon, Stop::Now].into_iter();
@@ -52,10 +52,4 @@ pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
         }
     });
     Ok(StopSignal::new(receiver))
-}
-
-/// Returns whether SIGHUP is ignored, by starting a shell that inherits the disposition and signals itself.
-fn is_sighup_ignored() -> bool {
-    let shell = Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status();
-    shell.is_ok_and(|status| status.success())
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::combined::{Combined, Part};
-use bench_sweep::analysis::{Conditions, View};
+use bench_sweep::analysis::{Conditions, SweepRuns, View};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
@@ -13,6 +13,8 @@ use bench_sweep::spec::{Limits, Parameter};
 
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
+    /// All attempts of each sweep, in the same order.
+    pub runs: Vec<SweepRuns>,
     /// A unique label for each sweep, in the same order.
     pub labels: Vec<String>,
     /// The horizontal axis that each has chosen.
@@ -28,7 +30,13 @@ impl Sweeps {
             csvs.iter().map(|csv| super::sweep::read_with_axis(csv)).collect::<Result<_, _>>()?;
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
         let given = Goal::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
-        Ok(Sweeps { stored, labels: labels(&csvs), axes, given })
+        Ok(Sweeps {
+            runs: stored.iter().map(SweepRuns::read).collect(),
+            stored,
+            labels: labels(&csvs),
+            axes,
+            given,
+        })
     }
 
     pub fn records(&self) -> impl Iterator<Item = &RunRecord> {
@@ -57,12 +65,11 @@ impl Sweeps {
     }
 
     pub fn combine(&self, view: View<'_>) -> Combined<'_> {
-        let parts = self.stored.iter().zip(&self.labels).zip(&self.axes).map(|((sweep, label), axis)| Part {
-            label,
-            records: &sweep.records,
-            axis: axis.as_ref(),
-        });
-        Combined::new(&parts.collect::<Vec<_>>(), view)
+        let mut parts = Vec::new();
+        for ((runs, label), axis) in self.runs.iter().zip(&self.labels).zip(&self.axes) {
+            parts.push(Part { label, runs, axis: axis.as_ref() });
+        }
+        Combined::new(&parts, view)
     }
 }
 

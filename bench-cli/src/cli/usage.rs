@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_test::errln;
+use bench_test::error::RunError;
 use bench_test::flags::refusal;
 pub(super) use bench_test::flags::shared::one_of;
 use bench_test::options::shell;
@@ -120,8 +121,11 @@ fn with_wrong_dash(words: &[String], flags: impl Fn(&str) -> Vec<String>) -> Vec
     dashed
 }
 
-/// Maps an error to an exit status: 2 for a usage error, else 1.
+/// Maps an error to an exit status: 2 for a usage error, 130 after a signal, else 1.
 pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
+    if let Some(RunError::Interrupted(_)) = error.downcast_ref() {
+        return ExitCode::from(super::signals::INTERRUPTED);
+    }
     if error.is::<UsageError>() { ExitCode::from(WRONG_USAGE) } else { ExitCode::FAILURE }
 }
 

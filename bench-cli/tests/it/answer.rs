@@ -2,6 +2,7 @@
 #![cfg(simulated)]
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -44,13 +45,25 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
     let first = first.wait_with_output().unwrap();
     assert_eq!(first.status.code(), Some(130), "{}", crate::common::stderr(&first));
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
+    assert!(
+        read("summary.md").contains("This answer is unfinished. Missing: the search with its fresh runs")
+    );
     let grid = [read("sweep.csv"), read("fits.csv")];
 
     let said = unwrapped(&says(&place, &sweep, 0, "\n    git apply out/best.patch\n"));
     let answer = &said[said.find(": use ").expect(&said)..said.find(" git apply").unwrap()];
-    assert!(answer.ends_with("at your 120 ms. It passed 4 fresh runs, and one with partitions."), "{said}");
+    assert!(
+        answer.contains("at your 120 ms; median ") && answer.contains(" ms (limit 1000), max "),
+        "{said}"
+    );
+    assert!(answer.ends_with(" ms (limit 2000). It passed 4 fresh runs, and one with partitions."), "{said}");
     let ms: u64 = answer.split(' ').nth(2).unwrap().parse().unwrap();
     assert!((1200..2000).contains(&ms) && ms.is_multiple_of(50), "{said}");
+    assert!(
+        read("summary.md")
+            .lines()
+            .any(|row| row.contains(&format!("| {ms} |")) && row.ends_with("passed ★ |"))
+    );
     assert!(read("best.patch").contains(&format!("+const flushEvery = {ms} * time")));
     assert_eq!([read("sweep.csv"), read("fits.csv")], grid);
     assert!(read("summary.md").contains(answer) && read("report.html").contains("git apply out/best.patch"));
@@ -70,6 +83,13 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
     );
     says(&place, "plot out --max-latency 750ms", 0, "git apply out/best.patch");
     assert!(read("best.patch").contains("+const flushEvery = 500 * time"));
+
+    for own_file in ["best-old.patch", "answer/notes.md"] {
+        fs::write(place.path("out").join(own_file), "mine").unwrap();
+    }
+    says(&place, "plot out", 0, "git apply out/best.patch");
+    says(&place, &format!("{sweep} --force"), 1, "answer/notes.md");
+    assert_eq!([read("best-old.patch"), read("answer/notes.md")], ["mine"; 2]);
 }
 
 #[test]
@@ -106,4 +126,31 @@ fn too_many_hops_lead_to_another_topology_that_passes() {
     // The slowest route has 600 ms on the network, but reads see less.
     let said = says(&place, "plot out --max-latency 595ms -o fit.svg", 0, "no measured configuration passes");
     assert!(unwrapped(&said).contains("less waiting, or fewer hops"), "{said}");
+}
+
+/// Starts `sweep`, and interrupts it once it has printed `sign`. Returns its exit status and what it printed after that.
+fn interrupt_at(place: &Place, sweep: &str, sign: &str) -> (Option<i32>, String) {
+    let mut command = place.bench(&sweep.split(' ').collect::<Vec<_>>());
+    command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR")).stdout(Stdio::null()).stderr(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.starts_with(sign)), "the sweep never printed {sign}");
+    kill("INT", &child.id().to_string());
+    let rest = lines.collect::<Vec<_>>().join("\n");
+    (child.wait().unwrap().code(), rest)
+}
+
+#[test]
+fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = flood("", "");
+    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2").replace("--vary flushEvery ", "");
+    for sign in ["building: go build", "[1/", "search: try", "check: 1", "check: with partitions"] {
+        let (status, said) = interrupt_at(&place, &sweep, sign);
+        assert!(status == Some(130) && said.contains("interrupted"), "{sign}: {status:?}\n{said}");
+        assert!(said.contains("to resume") || !place.path("out/sweep.csv").exists(), "{sign}: {said}");
+    }
+    assert!(!says(&place, &sweep, 0, "git apply out/best.patch").contains("unfinished"));
 }

@@ -141,7 +141,7 @@ fn the_best_passing_configurations_and_changed_verdicts_follow_the_verdict() {
         lines[1].starts_with("  v1: hub at 50 ms: ") && lines[2].starts_with("  v2: hub at 400 ms: "),
         "{text}"
     );
-    assert_eq!(lines[3], "  verdict changed: hub at 400 ms: failed in v1, passed in v2");
+    assert_eq!(lines[3], "  verdict changed: hub at 400 ms: did not pass in v1, passed in v2");
     assert!(compare("markdown").contains("**\n\n### Fewest messages within "));
     let json: serde_json::Value = serde_json::from_str(&compare("json")).unwrap();
     assert!(json[0]["best"][0]["first"]["x"] == 50.0 && json[0]["best"][0]["other"]["x"] == 400.0, "{json}");

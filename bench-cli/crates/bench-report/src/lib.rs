@@ -3,68 +3,33 @@
 //! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
 //! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
 //!
-//! A sweep's [`Conclusions`] go in and text comes out. This crate only formats: clippy forbids it to group runs,
+//! A sweep's [`Conclusions`](bench_sweep::analysis::Conclusions) go in and text comes out. This crate only formats: clippy forbids it to group runs,
 //! assess limits or fit lines. Only [`plot`] reads or writes files.
 //!
-//! | module | output |
-//! |---|---|
-//! | [`summary`] | the tables of a sweep, shared by the terminal, HTML and Markdown |
-//! | [`brief`] | the short summary that fits one terminal screen |
-//! | [`headlines`] | its fitted lines, with which `report.html` begins too |
-//! | [`answer`] | the value to use, or what must change |
-//! | [`advice`] | which configurations meet the limits, and what to measure next |
-//! | [`failures`] | failed runs grouped by reason, and how many are ok |
-//! | [`plot`] | plots as SVG, PNG and PDF |
-//! | [`page`] | `report.html`, with its [`first_screen`], plots from [`figure`], the table from [`runs`] and paths from [`location`] |
-//! | [`markdown`] | `summary.md` |
-//! | [`data`] | `sweep.json`, `summary.csv` and `fits.csv` |
-//! | [`benchmark`] | `benchmark.json`, for trends over commits |
-//! | [`equation`] | a fitted line in words |
-//! | [`index`] | the index pages of `bench-cli serve` |
-//! | [`comparison`] | the differences between sweeps |
-//! | [`ranking`] | the best configuration of each of several sweeps |
-//! | [`confirm`] | recommended configurations next to fresh runs of them |
-//! | [`parity`] | an engine's metrics next to those of recorded runs |
+//! ```text
+//! Conclusions ─► sentences, tables ─► formats: terminal, html, markdown, data
+//!            └─► plot
+//! ```
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
-pub mod advice;
-#[doc(hidden)]
-pub mod answer;
-#[doc(hidden)]
-pub mod benchmark;
-pub mod brief;
-#[doc(hidden)]
-pub mod bytes;
-mod columns;
-pub mod comparison;
 mod compat;
-pub mod confirm;
-pub mod data;
-mod equation;
 #[doc(hidden)]
-pub mod failures;
-mod figure;
-mod first_screen;
-mod headlines;
-pub mod index;
-mod location;
-pub mod markdown;
-pub mod overview;
-pub mod page;
-pub mod parity;
+pub mod formats;
 pub mod plot;
 #[doc(hidden)]
-pub mod ranking;
-mod runs;
+pub mod sentences;
 #[doc(hidden)]
-pub mod slopes;
-pub mod summary;
+pub mod tables;
 
-use bench_sweep::analysis::{Conclusions, FitRange, View, conclude};
+use bench_sweep::analysis::{FitRange, View};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter, SweepSpec};
+
+pub use self::compat::{
+    advice, brief, comparison, confirm, data, index, markdown, overview, page, parity, summary,
+};
 
 /// The runs of a sweep, and the options for reporting on them.
 #[derive(Clone, Copy, Debug)]
@@ -79,10 +44,10 @@ pub struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    /// Draws the conclusions, with lines through the runs within `fit_range`.
+    /// Returns what is asked of the runs, with lines through those within `fit_range`.
     #[doc(hidden)]
-    pub fn conclude(self, fit_range: FitRange) -> Conclusions<'a> {
-        conclude(self.records, View { axis: self.axis, fit_range, limits: self.limits })
+    pub fn view(self, fit_range: FitRange) -> View<'a> {
+        View { axis: self.axis, fit_range, limits: self.limits }
     }
 }
 

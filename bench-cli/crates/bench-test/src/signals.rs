@@ -1,6 +1,8 @@
 //! Signals that end a run.
 
 use std::io;
+use std::process::Command;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 
@@ -26,9 +28,18 @@ struct Flags {
 /// access to it installs them.
 static IS_CATCHING: AtomicBool = AtomicBool::new(false);
 
+/// Whether the process has a handler of its own, so that signals never take their default action.
+static HAS_OWN_HANDLER: AtomicBool = AtomicBool::new(false);
+
+static IS_HUP_IGNORED: OnceLock<bool> = OnceLock::new();
+
 static FLAGS: LazyLock<io::Result<Flags>> = LazyLock::new(|| {
     let flags = Flags::default();
+    let keeps_ignoring_hup = IS_HUP_IGNORED.get() == Some(&true);
     for signal in SIGNALS.map(Signal::as_raw) {
+        if signal == Signal::HUP.as_raw() && keeps_ignoring_hup {
+            continue;
+        }
         flag::register_conditional_default(signal, Arc::clone(&flags.default_applies))?;
         flag::register_usize(signal, Arc::clone(&flags.arrived), signal as usize)?;
     }
@@ -66,10 +77,30 @@ pub fn has_arrived() -> bool {
         })
 }
 
+/// Declares that the caller handles the signals from now on, so that they no longer end the process between runs.
+#[doc(hidden)]
+pub fn take_over() {
+    HAS_OWN_HANDLER.store(true, Ordering::SeqCst);
+    if IS_CATCHING.load(Ordering::SeqCst)
+        && let Ok(flags) = FLAGS.as_ref()
+    {
+        flags.default_applies.store(false, Ordering::SeqCst);
+    }
+}
+
+/// Returns whether SIGHUP is ignored, as under `nohup`. If this is asked before the first run, it stays ignored.
+#[doc(hidden)]
+pub fn is_hup_ignored() -> bool {
+    // A shell inherits the disposition.
+    *IS_HUP_IGNORED.get_or_init(|| {
+        Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status().is_ok_and(|status| status.success())
+    })
+}
+
 impl Drop for CaughtSignals {
     fn drop(&mut self) {
         if self.0.holders.fetch_sub(1, Ordering::SeqCst) == 1 {
-            self.0.default_applies.store(true, Ordering::SeqCst);
+            self.0.default_applies.store(!HAS_OWN_HANDLER.load(Ordering::SeqCst), Ordering::SeqCst);
         }
     }
 }

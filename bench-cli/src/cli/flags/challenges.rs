@@ -1,22 +1,38 @@
 //! The `--challenge` flag of the commands that run sweeps.
 
+use std::collections::BTreeMap;
+
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::file::SpecFile;
 use bench_test::challenge::Challenge;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
 
-/// Returns the sweep description with a challenge's settings and limits.
-pub(crate) fn description(name: &str) -> Result<SpecFile, UsageError> {
-    let challenge = Challenge::from_name(name)?;
+/// Returns the sweep description with the settings and limits of a challenge, or of several with equal settings.
+pub(crate) fn description(names: &str) -> Result<SpecFile, UsageError> {
+    let challenges = Challenge::from_names(names)?;
+    let first = challenges[0];
+    if let Some(other) = challenges.iter().find(|other| settings(other) != settings(first)) {
+        return Err(UsageError::new(format!(
+            "challenges {} and {} have different settings, so one sweep cannot serve both; sweep once for each",
+            first.name, other.name
+        )));
+    }
+    let mut limits = Limits::CHALLENGES.to_vec();
+    limits.retain(|limits| challenges.iter().any(|challenge| challenge.name == limits.name));
+    Ok(SpecFile { parameters: settings(first), limits, ..SpecFile::default() })
+}
+
+fn settings(challenge: &Challenge) -> BTreeMap<String, ValueList> {
     // A challenge without --latency means 0 ms, whereas a sweep defaults to 100 ms.
     let settings =
         std::iter::once(("latency", "0ms".to_owned())).chain(challenge.last_stage().explicit_settings());
-    Ok(SpecFile {
-        parameters: settings.map(|(name, value)| (name.to_owned(), ValueList(value))).collect(),
-        limits: Limits::CHALLENGES.into_iter().filter(|limits| limits.name == challenge.name).collect(),
-        ..SpecFile::default()
-    })
+    settings.map(|(name, value)| (name.to_owned(), ValueList(value))).collect()
+}
+
+/// Returns the last of the challenges in `names`, whose program a repository is searched for.
+pub(crate) fn last(names: &str) -> String {
+    names.split(',').map(|name| name.trim().to_lowercase()).max().unwrap_or_default()
 }
 
 #[cfg(test)]

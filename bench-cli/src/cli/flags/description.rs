@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
+use bench_sweep::campaign::answer::Reach;
 use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
@@ -38,8 +39,8 @@ pub struct DescriptionArgs {
     /// Settings and limits of a challenge, such as 3e
     ///
     /// Settings are its nodes, workload and faults. They override --spec, and other flags override
-    /// them.
-    #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (name.to_lowercase(), file)))]
+    /// them. 3d,3e gives both answers from one sweep.
+    #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::last(name), file)))]
     challenge: Option<(String, SpecFile)>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s
     #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "LIST", value_parser = timeouts)]
@@ -160,6 +161,8 @@ pub(crate) struct Resumed {
     pub description: Option<Description>,
     /// The engine of its recorded runs.
     engine: Option<EngineKind>,
+    /// What `--maelstrom` named for them.
+    maelstrom: Option<PathBuf>,
 }
 
 impl Resumed {
@@ -170,7 +173,8 @@ impl Resumed {
         }
         let description = folders.iter().find_map(|folder| folder::description_in(folder).transpose());
         let engine = folders.iter().find_map(|folder| folder::engine_in(folder));
-        Ok(Resumed { description: description.transpose()?, engine })
+        let maelstrom = folders.iter().find_map(|folder| folder::maelstrom_in(folder));
+        Ok(Resumed { description: description.transpose()?, engine, maelstrom })
     }
 }
 
@@ -211,6 +215,7 @@ impl DescriptionArgs {
         mode: Mode,
     ) -> anyhow::Result<Request> {
         let mut description = self.merged(settings, limits, build)?;
+        self.engine.recall(resumed.maelstrom.or_else(|| folder::maelstrom_in(&self.spec_folder()?)));
         let is_rebuilt =
             build.command.is_none() && resumed.description.is_none() && description.build.source.is_none();
         let command = description.build.command().filter(|_| is_rebuilt).map(str::to_owned);
@@ -302,13 +307,13 @@ impl DescriptionArgs {
         Ok(spec)
     }
 
-    /// Returns whether `spec` has the default batch timeouts, and the user has listed none.
-    pub(crate) fn has_default_timeouts(&self, spec: &SweepSpec) -> bool {
-        let (defaults, own) = (
-            Parameter::BatchTimeout.read(DEFAULT_BATCH_TIMEOUTS),
-            spec.grid.values(&Parameter::BatchTimeout),
-        );
-        self.batch_timeout.is_none() && defaults.is_ok_and(|all| all.iter().all(|one| own.contains(one)))
+    /// Returns which batch timeouts the search after the grid of `spec` may try.
+    pub(crate) fn reach(&self, spec: &SweepSpec) -> Reach {
+        if self.batch_timeout.is_none() && spec.has_default_timeouts() {
+            Reach::AnyTimeout
+        } else {
+            Reach::Listed
+        }
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
@@ -23,9 +24,12 @@ use clap::Args;
 pub struct EngineArgs {
     #[command(flatten)]
     pub(crate) clock: ClockArgs,
-    /// Maelstrom's script, folder or jar [default: MAELSTROM, then PATH, then ./maelstrom/maelstrom]
+    /// Maelstrom's script, folder or jar [default: MAELSTROM, then that of --spec, then PATH, then ./maelstrom/maelstrom]
     #[arg(long, value_name = "PATH", hide_short_help = true)]
     pub(crate) maelstrom: Option<PathBuf>,
+    /// What `--maelstrom` named for the stored sweep that this command continues.
+    #[arg(skip)]
+    recalled: OnceLock<PathBuf>,
 }
 
 /// Returns the long help of `--engine`, with the given default.
@@ -167,7 +171,16 @@ impl EngineArgs {
 
     /// Returns the locations of the executables that runs start: `bench-cli` itself and Maelstrom.
     pub(crate) fn programs(&self) -> anyhow::Result<Programs> {
-        Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.clone()))
+        Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.as_ref().or(self.recalled.get()).cloned()))
+    }
+
+    /// Uses the `stored` Maelstrom of an earlier sweep, unless the user names another.
+    pub(crate) fn recall(&self, stored: Option<PathBuf>) {
+        if let Some(stored) = stored
+            && Places::of_process(None).variable.is_none()
+        {
+            self.recalled.get_or_init(|| stored);
+        }
     }
 }
 

@@ -20,6 +20,7 @@ use super::engine::EngineArgs;
 use super::new_folder::NewFolder;
 use super::no_effect;
 use super::source::Mode;
+use crate::cli::output::invocation;
 use crate::cli::signals;
 use crate::cli::usage::one_of;
 
@@ -103,6 +104,11 @@ impl RunArgs {
         kept_node: KeptNode,
         notice: &'static str,
     ) -> anyhow::Result<Options> {
+        let mut kept = engine.maelstrom_args()?;
+        if let Some(timeout) = self.run_timeout {
+            kept.extend(["--run-timeout".to_owned(), durations::typed(timeout)]);
+        }
+        invocation::keep_flags(&kept);
         Ok(Options {
             existing,
             jobs: self.jobs,

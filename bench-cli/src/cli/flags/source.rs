@@ -10,6 +10,7 @@ use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_test::errln;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_test::signals;
 use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
 
 /// How a command prepares its node.
@@ -51,6 +52,8 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
             .get("workload")
             .map_or(Some(WorkloadKind::default()), |list| list.0.parse().ok()),
     };
+    // The runs that find the batch timeout catch signals, after which this could not be told.
+    signals::is_hup_ignored();
     let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
     let path = source.chosen().unwrap_or(&path).to_owned();
     let recipe = Recipe { path: &path, ..recipe };
@@ -72,6 +75,9 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
             &Conditions { settings: &run.settings, node: &node, values: &run.values() },
             effort,
         )?;
+    }
+    if run.batch_timeout.is_none() && !file.parameters.contains_key(BATCH_TIMEOUT) {
+        notes.extend(source.fixed_timeout_note());
     }
     source.announce(&notes);
     file.node.env.push(recipe.variable(&source.varied()));

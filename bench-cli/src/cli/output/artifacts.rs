@@ -1,5 +1,6 @@
 //! Artifacts: the reports and plots that are derived from a sweep's records and stored next to them.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -8,6 +9,7 @@ use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
+use bench_test::text;
 
 /// The HTML report, with all tables and plots.
 pub(crate) const REPORT: &str = "report.html";
@@ -43,42 +45,86 @@ pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 const OTHERS: [&str; 9] =
     [REPORT, JSON, SUMMARY, SUMMARY_CSV, FITS_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
 
-/// Returns whether `name` is the file name of one of a sweep's own plots.
+/// The file that lists those artifacts of a folder whose names vary. A name alone does not tell them from a copy that
+/// the user has made, such as `best-old.patch`.
+const WRITTEN: &str = ".written";
+
+/// The patches that a sweep of the challenges has.
+const USUAL_PATCHES: [&str; 3] = ["best.patch", "best-3d.patch", "best-3e.patch"];
+
+/// Returns whether `name` is that of a plot which any sweep may have.
 fn is_plot(name: &str) -> bool {
-    let is_picture = |stem: &str| {
-        let of_series = stem.strip_prefix(LATENCY_FIT).is_some_and(|rest| rest.starts_with('-'));
-        of_series || plot::PLOTS.iter().any(|(picture, ..)| *picture == stem)
-    };
-    name.rsplit_once('.').is_some_and(|(stem, format)| PICTURE_FORMATS.contains(&format) && is_picture(stem))
+    name.rsplit_once('.').is_some_and(|(stem, format)| {
+        PICTURE_FORMATS.contains(&format) && plot::PLOTS.iter().any(|(picture, ..)| *picture == stem)
+    })
 }
 
+/// Returns whether `name` may be that of a plot of one series.
+fn is_like_plot_of_series(name: &str) -> bool {
+    name.rsplit_once('.').is_some_and(|(stem, format)| {
+        PICTURE_FORMATS.contains(&format) && stem.starts_with(&format!("{LATENCY_FIT}-"))
+    })
+}
+
+fn has_fixed_name(name: &str) -> bool {
+    is_plot(name) || USUAL_PATCHES.contains(&name) || OTHERS.contains(&name)
+}
+
+/// Returns whether a sweep could overwrite a file with this name.
 fn is_artifact(name: &str) -> bool {
-    is_plot(name) || is_patch(name) || OTHERS.contains(&name)
+    has_fixed_name(name) || is_like_plot_of_series(name) || is_like_patch(name)
 }
 
-fn is_patch(name: &str) -> bool {
-    name == "best.patch" || name.starts_with("best-") && name.ends_with(".patch")
+fn is_like_patch(name: &str) -> bool {
+    name.starts_with("best-") && name.ends_with(".patch")
+}
+
+fn read_written(folder: &Path) -> BTreeSet<String> {
+    text::read(&folder.join(WRITTEN)).unwrap_or_default().lines().map(str::to_owned).collect()
+}
+
+fn store_written(folder: &Path, names: &BTreeSet<String>) -> anyhow::Result<()> {
+    if names.is_empty() {
+        return remove_matching(folder, |name| name == WRITTEN);
+    }
+    write(folder, [(WRITTEN, names.iter().map(|name| format!("{name}\n")).collect::<String>())])
+}
+
+/// Notes that bench-cli has written the files with these `names`, so that it may remove them later.
+pub(super) fn note_written(folder: &Path, names: impl IntoIterator<Item = String>) -> anyhow::Result<()> {
+    let before = read_written(folder);
+    let mut written = before.clone();
+    written.extend(names.into_iter().filter(|name| is_artifact(name) && !has_fixed_name(name)));
+    if written == before { Ok(()) } else { store_written(folder, &written) }
+}
+
+/// Removes the artifacts whose names match, and that bench-cli has written.
+fn remove_written(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()> {
+    let mut written = read_written(folder);
+    remove_matching(folder, |name| matches(name) && (has_fixed_name(name) || written.contains(name)))?;
+    written.retain(|name| !matches(name));
+    store_written(folder, &written)
 }
 
 pub(super) fn remove_patches(folder: &Path) -> anyhow::Result<()> {
-    remove_matching(folder, is_patch)
+    remove_written(folder, |name| USUAL_PATCHES.contains(&name) || is_like_patch(name))
 }
 
 /// Returns whether `path` is a [`BENCHMARK`] file that bench-cli wrote. The name alone does not tell, since users'
 /// scripts write such files for the same action.
 pub(crate) fn is_own_benchmark(path: &Path) -> bool {
-    fs::read_to_string(path).is_ok_and(|text| bench_report::benchmark::is_own(&text))
+    fs::read_to_string(path).is_ok_and(|text| bench_report::formats::data::benchmark::is_own(&text))
 }
 
 /// Lists the files in `folder` whose names match, sorted by name. A missing folder has none.
-fn found(folder: &Path, matches: fn(&str) -> bool) -> io::Result<Vec<PathBuf>> {
+fn found(folder: &Path, matches: impl Fn(&str) -> bool) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     if !folder.is_dir() {
         return Ok(found);
     }
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        if entry.file_name().to_str().is_some_and(matches) && !entry.file_type()?.is_dir() {
+        if entry.file_name().to_str().is_some_and(&matches) && !entry.file_type()?.is_dir() {
             found.push(entry.path());
         }
     }
@@ -119,14 +165,14 @@ pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     if is_own_benchmark(&folder.join(BENCHMARK)) {
         remove_matching(folder, |name| name == BENCHMARK)?;
     }
-    remove_matching(folder, is_artifact)
+    remove_written(folder, is_artifact)
 }
 
 pub(crate) fn remove_plots(folder: &Path) -> anyhow::Result<()> {
-    remove_matching(folder, is_plot)
+    remove_written(folder, |name| is_plot(name) || is_like_plot_of_series(name))
 }
 
-fn remove_matching(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()> {
+fn remove_matching(folder: &Path, matches: impl Fn(&str) -> bool) -> anyhow::Result<()> {
     for file in found(folder, matches).with_context(|| format!("cannot read {}", folder.display()))? {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
     }
@@ -161,11 +207,16 @@ mod tests {
             "{error}"
         );
         write(CSV_FILE);
+        write("latency-fit-old.png");
+        write("best-old.patch");
+        write("best-max-2000-ms.patch");
+        note_written(place.path(), ["latency-fit-tree.png", "best-max-2000-ms.patch"].map(str::to_owned))
+            .unwrap();
         ensure_no_foreign_files(place.path()).unwrap();
         remove(place.path()).unwrap();
         let left = fs::read_dir(place.path()).unwrap().map(|entry| entry.unwrap().file_name());
         let mut left: Vec<_> = left.collect();
         left.sort();
-        assert_eq!(left, ["notes.md", "sweep.csv"]);
+        assert_eq!(left, ["best-old.patch", "latency-fit-old.png", "notes.md", "sweep.csv"]);
     }
 }

@@ -4,9 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
+use bench_report::formats::data::{self, benchmark};
+use bench_report::formats::{html, markdown};
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
-use bench_report::{Picture, Sweep, SweepReport, benchmark, data, markdown, page, plot};
+use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::replace_file;
@@ -95,6 +97,10 @@ pub fn write_all(
     let folder = outputs.absolute_folder();
     let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
+    let names = pictures
+        .iter()
+        .flat_map(|picture| PICTURE_FORMATS.map(|format| format!("{}.{format}", picture.name)));
+    artifacts::note_written(&outputs.folder, names)?;
     let written = write_texts(&report, conclusions, outputs, formats)?;
     let has_latencies = records.iter().any(|record| record.stable_distribution().is_some());
     let of_runs = [LATENCIES_FILE, ROUTES_FILE]
@@ -139,8 +145,8 @@ fn write_texts(
     formats: &FormatArgs,
 ) -> anyhow::Result<Vec<String>> {
     let records = report.sweep.records;
-    let mut files = vec![(REPORT, page::render(report, conclusions, None))];
-    files.push((SUMMARY, markdown::render(conclusions, None)));
+    let mut files = vec![(REPORT, html::report::render(report, conclusions, None))];
+    files.push((SUMMARY, markdown::summary::render(conclusions, None)));
     files.push((SUMMARY_CSV, data::configurations(conclusions)?));
     match data::fitted_lines(conclusions)? {
         Some(fits) => files.push((FITS_CSV, fits)),

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use bench_sweep::spec::command;
 use bench_test::options::shell;
@@ -19,12 +20,34 @@ pub(crate) fn program() -> String {
 /// Replaces the leading `bench-cli` of a command with the path by which the user started the program. If
 /// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
+    let text = &with_kept_flags(text);
     let Some(start) = start else { return with_program(text, &program()) };
     // A relative path would break after the `cd`. A bare name is still found on `PATH`.
     let program = std::env::args_os().next().map_or_else(|| PROGRAM.into(), PathBuf::from);
     let is_path = program.components().count() > 1;
     let whole = std::path::absolute(&program).ok().filter(|_| is_path).unwrap_or(program);
     command::from(start, &with_program(text, &shell::path(&whole)))
+}
+
+/// The flags of this command, with their values, that no sweep stores but that its further runs need too.
+static KEPT_FLAGS: OnceLock<Vec<[String; 2]>> = OnceLock::new();
+
+/// Makes every suggested command that executes runs repeat `words`, which are flags and their values.
+pub(crate) fn keep_flags(words: &[String]) {
+    KEPT_FLAGS.get_or_init(|| words.as_chunks().0.to_vec());
+}
+
+fn with_kept_flags(command: &str) -> String {
+    let mut command = command.to_owned();
+    if !["sweep", "tune", "confirm"].iter().any(|name| command.starts_with(&format!("{PROGRAM} {name} "))) {
+        return command;
+    }
+    for pair in KEPT_FLAGS.get().into_iter().flatten() {
+        if !command.contains(&format!(" {} ", pair[0])) {
+            command = format!("{command} {}", shell::join(pair));
+        }
+    }
+    command
 }
 
 /// Replaces `bench-cli` in a message with the path by which the user started the program.

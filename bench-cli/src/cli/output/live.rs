@@ -4,8 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bench_report::{RunsDone, Sweep, SweepReport, page};
-use bench_sweep::analysis::FitRange;
+use bench_report::formats::html;
+use bench_report::{RunsDone, Sweep, SweepReport};
+use bench_sweep::analysis::{FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 
@@ -41,7 +42,9 @@ impl LiveReport {
             return Ok(());
         }
         self.next = Some(began + MIN_INTERVAL);
-        let StoredSweep { csv, records, spec, .. } = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
+        let stored = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
+        let runs = SweepRuns::read(&stored);
+        let StoredSweep { csv, records, spec, .. } = stored;
         let outputs = Outputs::next_to(&csv);
         let spec = spec.as_ref();
         let limits = self.limits.for_runs(&records, spec);
@@ -58,7 +61,7 @@ impl LiveReport {
             pictures: &[],
             progress: Some(RunsDone { done: records.len(), planned: self.planned }),
         };
-        let page = page::render(&report, &report.sweep.conclude(FitRange::ALL), None);
+        let page = html::report::render(&report, &conclude(&runs, report.sweep.view(FitRange::ALL)), None);
         self.next = Some(began + MIN_INTERVAL.max(MIN_INTERVAL_FACTOR * began.elapsed()));
         replace_file(&self.directory.join(REPORT), &page)
     }

@@ -8,12 +8,14 @@ pub mod live;
 pub mod progress;
 mod ticker;
 
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use bench_harness::results::Plots;
-use bench_report::advice::{Answer, Described};
-use bench_report::{Sweep, advice, brief, summary};
-use bench_sweep::analysis::Conclusions;
+use bench_report::Sweep;
+use bench_report::formats::terminal::{WIDEST, failures, full, short};
+use bench_report::sentences::findings::{self, Answer};
+use bench_report::sentences::next_steps::{self, Described};
+use bench_sweep::analysis::{Conclusions, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
@@ -64,10 +66,10 @@ impl Reports<'_> {
         if records.is_empty() {
             return Ok(());
         }
-        let (limits, follow_up) =
-            (self.limits.for_runs(records, Some(spec)), answer::read(self.directory, Some(spec), records));
+        let limits = self.limits.for_runs(records, Some(spec));
+        let runs = SweepRuns::read_folder(self.directory, Some(spec), records);
         let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
-        let conclusions = sweep.conclude(self.formats.fit_range()).followed_by(&follow_up);
+        let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
         let outputs = Outputs::next_to(&self.directory.join(CSV_FILE));
         answer::write_patches(&conclusions, self.directory)?;
         show(&conclusions, &|| write_all(sweep, &conclusions, &outputs, self.formats, self.plots))
@@ -88,9 +90,15 @@ pub fn print(conclusions: &Conclusions<'_>, spec: Option<&SweepSpec>, folder: &P
 pub(crate) fn print_tables(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
     match extent {
         Extent::Files => {}
-        Extent::Brief => out!("{}", brief::measurements(conclusions, folder, width())),
-        Extent::Full => outln!("{}", summary::render(conclusions, folder, prose_width()).trim_end()),
+        Extent::Brief => out!("{}", short::measurements(conclusions, folder, width())),
+        Extent::Full => outln!("{}", full::render(conclusions, folder, prose_width()).trim_end()),
     }
+}
+
+/// Prints the failed attempts, for a command that prints no tables.
+pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
+    let detail = if extent == Extent::Full { failures::Detail::Full } else { failures::Detail::Short };
+    out!("{}", failures::render(conclusions, folder, width(), detail));
 }
 
 /// Prints the answer, and what to do next.
@@ -104,15 +112,12 @@ pub(crate) fn print_advice(
         limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
     match extent {
         Extent::Files => return,
-        Extent::Brief => answer::print(&bench_report::answer::all(conclusions), conclusions, folder),
+        Extent::Brief => {
+            answer::print(&bench_report::sentences::answer::all(conclusions), conclusions, folder)
+        }
         Extent::Full => {}
     }
-    let here = std::env::current_dir().ok();
-    let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
-    // Use an absolute path if a relative one such as `.` could refer to another folder when the suggested
-    // command is run.
-    let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
-    let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
+    let (folder, start) = as_argument(folder, spec);
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
     let has_answer = conclusions.scenarios().len() == 1
         && conclusions.decisions().any(|(_, one)| one.recommendation().is_some());
@@ -126,26 +131,36 @@ pub(crate) fn print_advice(
         outln!("to confirm it under Maelstrom: {}", invocation::as_typed(&command, start.as_deref()));
     }
     if extent == Extent::Brief {
-        if let Some(command) = advice::next_command(conclusions, described) {
+        if let Some(command) = next_steps::most_useful(conclusions, described) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }
         return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));
     }
-    for answer in advice::all(conclusions, described) {
+    for answer in findings::all(conclusions, described) {
         outln!("\n{}", format_advice(answer, start.as_deref()));
     }
     why_no_verdict.iter().for_each(|why| outln!("\n{why}"));
     outln!();
 }
 
-/// Returns the line width for tables and summaries: the terminal's, capped at [`brief::WIDEST`].
+/// Returns `folder` as a suggested command names it, and the directory in which to run that, unless it is this one.
+fn as_argument(folder: &Path, spec: Option<&SweepSpec>) -> (String, Option<PathBuf>) {
+    let here = std::env::current_dir().ok();
+    let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
+    // A relative path such as `.` could refer to another folder when the command is run.
+    let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
+    let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
+    (folder, start)
+}
+
+/// Returns the line width for tables and summaries: the terminal's, capped at [`WIDEST`].
 pub(super) fn width() -> usize {
-    terminal::columns().map_or(brief::WIDEST, |columns| columns.min(brief::WIDEST))
+    terminal::columns().map_or(WIDEST, |columns| columns.min(WIDEST))
 }
 
 /// Returns the line width for prose. It is unlimited in a pipe, where scripts expect one sentence per line.
 pub(super) fn prose_width() -> usize {
-    terminal::columns().map_or(usize::MAX, |columns| columns.min(brief::WIDEST))
+    terminal::columns().map_or(usize::MAX, |columns| columns.min(WIDEST))
 }
 
 /// Formats advice for the terminal, wrapping the prose but not the suggested commands. If `start` is given,

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use bench_report::index;
+use bench_report::formats::html::index;
 use bench_test::listing::is_file_manager_metadata;
 use bench_test::page::FILE;
 

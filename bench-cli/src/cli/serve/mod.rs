@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use bench_report::index;
+use bench_report::formats::html::index;
 use bench_test::options::usage::UsageError;
 use bench_test::outln;
 use clap::Args;

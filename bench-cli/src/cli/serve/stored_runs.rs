@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_report::index::{ListedTest, Tests};
+use bench_report::formats::html::index::{ListedTest, Tests};
 use bench_test::store::verdict::StoredVerdict;
 use bench_test::{listing, page};
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use bench_report::index::Listed;
+use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::extension;
 use bench_sweep::campaign::sweep::folder::spec_in;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};

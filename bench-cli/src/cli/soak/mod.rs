@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use bench_harness::plural::count;
-use bench_report::summary;
+use bench_report::tables::cells;
 use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
@@ -109,7 +109,7 @@ fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
             table.rows.push(vec![
                 strategy.name().to_owned(),
                 of_strategy().count().to_string(),
-                summary::spread(messages, 2),
+                cells::spread(messages, 2),
                 format!("{:.1} s, {:.1} s", silence.median, silence.max),
             ]);
         }

@@ -127,28 +127,23 @@ impl LocalSweep {
         Ok(false)
     }
 
-    /// Publishes the grid, and only then goes on to the answer. Returns whether that was interrupted.
+    /// Goes on from the grid to the answer, and publishes both. Returns whether that was interrupted.
     fn answer(&self, args: &SweepArgs, question: Question<'_>, reports: Reports<'_>) -> anyhow::Result<bool> {
-        let (grid, Reports { directory, extent, .. }) = (question.grid, reports);
-        reports.conclude(grid, |conclusions, write| {
-            output::print_tables(conclusions, directory, extent);
-            write().map(|written| written.print(extent))
-        })?;
-        output::print_size(&grid.records, &self.options);
-        let is_open = args.description.has_default_timeouts(&self.spec);
-        if let Err(error) = question.pursue(is_open, &mut Screen::new(args.runs.detail()).after_grid()) {
-            // The exit status is that of the grid.
+        let grid = question.grid;
+        // The runs that follow can take minutes, and the process may be killed meanwhile.
+        reports.conclude(grid, |_, write| write().map(drop))?;
+        let mut screen = Screen::new(args.runs.detail()).after_grid();
+        if let Err(error) = question.answer(args.description.reach(&self.spec), &mut screen) {
+            // The answer names the checks that it lacks.
             errln!("warning: the runs after the grid have ended early: {error:#}");
         }
+        drop(screen);
         signals::mark_runs_finished();
         question.store_patches()?;
-        if self.options.stop.current() != Stop::No {
-            return Ok(true);
+        if self.options.stop.current() != Stop::Now {
+            reports.publish(grid)?;
+            output::print_size(&grid.records, &self.options);
         }
-        reports.conclude(grid, |conclusions, write| {
-            output::print_advice(conclusions, Some(&grid.spec), directory, extent);
-            write().map(drop)
-        })?;
-        Ok(false)
+        Ok(self.options.stop.current() != Stop::No)
     }
 }

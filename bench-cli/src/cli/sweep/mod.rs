@@ -11,7 +11,7 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count, were};
-use bench_sweep::analysis::{View, conclude};
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{
     CSV_FILE, CannotResume, End, Ended, Existing, Options, Runs, StoredSweep, SweepResult,
@@ -77,8 +77,9 @@ A run that fails is recorded with its reason, and the sweep continues. The same 
 runs or other values extend it. If the program that --bin names was modified since the first run, bench-cli \
 refuses to resume. It does not notice changes to files that the program starts. --force starts over.
 
-Exit status: 0 if every run in sweep.csv passed; 1 if a run failed or nothing could be measured; 2 if the flags are \
-wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided or a simulated run was killed; 130 if it was interrupted."
+Exit status: 0 if every run in sweep.csv passed; 1 if such a run or the source as written failed, or nothing could be \
+measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided, a failed run \
+passed when tried alone, or a simulated run was killed; 130 if it was interrupted."
 )]
 pub struct SweepArgs {
     #[command(flatten)]
@@ -175,26 +176,32 @@ fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
 /// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted. `resume` is the
 /// command that finishes a sweep which ended early.
 fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: Option<String>) -> ExitCode {
-    let undecided = ended.records.iter().filter(|record| record.is_undecided()).count();
-    let is_ok = !ended.stopped && ended.records.iter().all(|record| record.is_ok() || record.is_undecided());
-    let follow_up = super::output::answer::read(directory, Some(&ended.spec), &ended.records);
-    // A search may have met the limits, which the gate would not see.
-    let unmet = unmet(&conclude(&ended.records, View::new(&ended.spec.limits)))
-        .filter(|_| args.shard.is_none() && follow_up.confirmations.is_empty());
-    let answer = args.fail_if.evaluate(&gate::stored(ended, directory), &args.limits, |sweep| match resume {
+    let is_stopped = ended.stopped;
+    let stored = gate::stored(ended, directory);
+    let runs = SweepRuns::read(&stored);
+    let has_failed = is_stopped || gate::has_failed_or_no_result(&runs);
+    let answer = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| match resume {
         Some(resume) => sweep.finished_by(resume),
         None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
         None => sweep,
     });
     answer.iter().for_each(gate::print);
-    if answer.is_none() && is_ok && undecided > 0 {
-        return undecided_status(undecided);
+    if has_failed {
+        return ExitCode::FAILURE;
     }
-    if let Some(condition) = unmet.filter(|_| answer.is_none() && is_ok) {
+    if answer.is_some() {
+        return gate::exit_status(&answer);
+    }
+    let status = gate::ungated_status(&stored, &runs);
+    if status == ExitCode::SUCCESS
+        && args.shard.is_none()
+        && let Some(spec) = &stored.spec
+        && let Some(condition) = unmet(&conclude(&runs, View::new(&spec.limits)))
+    {
         Screen::new(args.runs.detail())
             .note(&format!("to exit with status 3 if the limits are not met, add --fail-if {condition}"));
     }
-    if is_ok { gate::exit_status(&answer) } else { ExitCode::FAILURE }
+    status
 }
 
 /// Says that `runs` simulated runs were killed, and returns the exit status for that.

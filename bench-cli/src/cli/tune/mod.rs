@@ -215,6 +215,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     reports.conclude(searched, |conclusions, write| {
         write()?.print(Extent::Files);
         output::print_size(&searched.records, &options);
+        output::print_failures(conclusions, &directory, args.runs.extent());
         for (scenario, found) in found {
             print_heading(scenario);
             if scenario.flags.is_empty() {

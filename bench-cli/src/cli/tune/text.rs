@@ -4,11 +4,11 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
-use bench_report::advice::{self, Described};
-use bench_report::answer;
+use bench_report::sentences::next_steps::Described;
+use bench_report::sentences::{answer, findings};
 use bench_sweep::analysis::advice::{Assessed, PROOF};
-use bench_sweep::analysis::conclusions::Candidate;
 use bench_sweep::analysis::{Advice, Conclusions, Metric, Series, Warning};
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, Options, StoredSweep};
 use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec};
 use bench_sweep::record::RunRecord;
@@ -37,7 +37,8 @@ pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Resul
     outln!(
         "search: {} of {} configurations once, {} at a time on the {} engine, {duration}",
         outlook.first,
-        outlook.grid,
+        // The values of the source may lie beside the listed ones.
+        outlook.grid.max(outlook.first),
         outlook.jobs,
         outlook.engine
     );
@@ -143,6 +144,13 @@ pub(super) fn print_answer(
     }
     if found.checks > 0 {
         outln!("no candidate was confirmed; all runs are in {}", directory.display());
+        let rejected = conclusions.decisions().map(|(_, decision)| decision).filter(|decision| {
+            let mut checked = decision.rejections().iter().map(|rejection| rejection.candidate.run());
+            checked.any(|run| found.searched.records.iter().any(|record| record.run == *run))
+        });
+        for decision in rejected {
+            output::answer::print(&answer::lines(decision, conclusions), conclusions, directory);
+        }
         return;
     }
     outln!("no configuration reliably meets {limits}");
@@ -150,8 +158,9 @@ pub(super) fn print_answer(
         let failures = found.searched.records.iter().filter(|record| !record.is_ok()).count();
         print_sentence(&format!("{} failed; the first: {}", count(failures, "run"), failed.measured.reason));
     }
-    let answers =
-        advice::answers(&series, &[limits], Some(Described { spec: &found.searched.spec, folder: None }));
+    let searched = SweepRuns::from_rows(&found.searched.records);
+    let described = Described { spec: &found.searched.spec, folder: None };
+    let answers = findings::all(&conclude(&searched, View::new(&[limits])), Some(described));
     let answers: String =
         answers.into_iter().map(|answer| output::format_advice(answer, None) + "\n").collect();
     print_details(&(sentences(&Warning::lateness(&series)) + &answers), MAX_ADVICE_ROWS, extent);
@@ -178,7 +187,7 @@ fn print_recommendation(
     print_sentence(&format!(
         "  {}: {}",
         searched.engine,
-        answer::medians(&Candidate { assessed: configuration.clone(), runs: runs.collect() })
+        answer::medians(&configuration.configuration(), &runs.collect::<Vec<_>>())
     ));
     outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
     if let Some(command) = sweep.test_command(&invocation::program(), limits) {
@@ -234,7 +243,7 @@ fn print_near_miss(
     sweep.grid.repetitions = PROOF as u32;
     print_sentence(&format!(
         "better, but too close to a limit for a verdict: {}",
-        answer::medians(&Candidate { assessed: best.clone(), runs: best.runs(series) })
+        answer::medians(&best.configuration(), &best.runs(series))
     ));
     outln!("  to decide it with {PROOF} runs: {}", invocation::as_typed(&sweep.command(None), None));
 }

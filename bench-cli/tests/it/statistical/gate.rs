@@ -1,6 +1,7 @@
 //! False alarms and misses of `--fail-on-regression`.
 
 use bench_sweep::analysis::Series;
+use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::compare::CompareOptions;
 use bench_sweep::gate::{Gate, GatedSweep, Required, regression};
 use bench_sweep::record::RunRecord;
@@ -13,7 +14,8 @@ const MIN_POWER_PERCENT: f64 = 92.0;
 
 pub fn gate(before: &[RunRecord], after: &[RunRecord]) -> Gate {
     let question = (&CompareOptions::default(), Series::challenges(&Series::group(before)));
-    let [before, after] = [before, after].map(|records| GatedSweep::of_records("", records));
+    let runs = [before, after].map(SweepRuns::from_rows);
+    let [before, after] = runs.each_ref().map(|runs| GatedSweep::without_plan("", runs));
     regression(&before, &[after], question, Required::All).remove(0)
 }
 

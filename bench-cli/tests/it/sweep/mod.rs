@@ -1,5 +1,6 @@
 //! `bench-cli sweep` and `merge`.
 
+mod attempts;
 mod bundled_node;
 mod bytes;
 mod disk;

@@ -399,3 +399,22 @@ fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed
     says(&place, resume, 0, "all 6 runs are done already");
     assert!(place.records().iter().all(|record| record.bytes_per_op().is_some()));
 }
+
+/// `sweeps/answer` was written by 4610efb3.
+#[cfg(simulated)]
+#[test]
+fn a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
+    use crate::source::says;
+    const ANSWER: &str = "use 1650 ms: 0.04 msgs/op, instead of 1.09 at your 120";
+    let place = sweep_of("answer");
+    let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
+    assert!(shown.contains("1900 ms was rejected: ") && !shown.contains("unfinished"), "{shown}");
+    if !has(Tool::Go) {
+        return;
+    }
+    fs::copy(fixtures().join("nodes/source/flood.go"), place.path("main.go")).unwrap();
+    let patch = fs::read_to_string(place.path("out/best.patch")).unwrap();
+    let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
+    assert!(!resumed.contains("[1/"), "{resumed}");
+    assert!(fs::read_to_string(place.path("out/best.patch")).unwrap().ends_with(&patch));
+}

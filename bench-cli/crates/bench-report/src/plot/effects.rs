@@ -1,6 +1,10 @@
 //! The main effect of each parameter: a column per parameter, a row per metric (messages, latencies).
 
+use std::collections::BTreeSet;
+
 use anyhow::{bail, ensure};
+use bench_sweep::analysis::Series;
+use bench_sweep::spec::{Parameter, RunSpec};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -41,9 +45,12 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
         0 => String::new(),
         more => format!(" The {more} weakest parameters are only in the tables."),
     };
-    let first_line = format!(
-        "Lower is better. Large points: the average over all values of the other parameters.{left_out}"
-    );
+    let large_points = if has_gaps(series) {
+        "a model's estimate, since not every combination was measured"
+    } else {
+        "the average over all values of the other parameters"
+    };
+    let first_line = format!("Lower is better. Large points: {large_points}.{left_out}");
     let layout = Layout {
         page,
         title: "Effects of the parameters",
@@ -70,6 +77,21 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
             }
         }
     }))
+}
+
+/// Returns whether some combination of the parameters' values has no correct run, as after a search.
+fn has_gaps(series: &[Series<'_>]) -> bool {
+    let records = series.iter().flat_map(|series| &series.records);
+    let runs: Vec<&RunSpec> = records.filter(|record| record.is_ok()).map(|record| &record.run).collect();
+    let varying = Parameter::varying(runs.iter().copied());
+    let mut combinations = 1_usize;
+    for parameter in &varying {
+        let values: BTreeSet<_> = runs.iter().map(|run| parameter.of(run)).collect();
+        combinations = combinations.saturating_mul(values.len());
+    }
+    let measured: BTreeSet<Vec<_>> =
+        runs.iter().map(|run| varying.iter().map(|parameter| parameter.of(run)).collect()).collect();
+    measured.len() < combinations
 }
 
 /// Returns the sorted indices of the parameters that explain the largest share of any metric's variance.

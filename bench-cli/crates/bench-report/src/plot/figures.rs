@@ -2,9 +2,11 @@
 
 use anyhow::Context as _;
 use bench_sweep::analysis::breakdown::Breakdown;
+use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::record::Quantile;
+use bench_sweep::spec::Limits;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
 use bench_test::options::usage::UsageError;
@@ -23,8 +25,9 @@ const MAX_SEPARATE_PLOTS: usize = 24;
 /// A sweep's conclusions, prepared for a page.
 #[derive(Clone, Debug)]
 pub struct Figures<'c, 'a> {
-    conclusions: &'c Conclusions<'a>,
-    /// The series of the conclusions, under the user's names.
+    limits: &'c [Limits],
+    curves: Vec<Curve<'a>>,
+    /// The series of the curves, under the user's names.
     series: Vec<Series<'a>>,
     on_words: Option<Vec<Series<'a>>>,
     /// `series` with the runs that followed the grid.
@@ -48,13 +51,10 @@ impl<'c, 'a> Figures<'c, 'a> {
             // A rename of one of the words has no effect here, and is valid all the same.
             renames.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
         }
-        let extended: Vec<_> = series
-            .iter()
-            .zip(conclusions.curves())
-            .map(|(one, curve)| one.with_runs(curve.further()))
-            .collect();
+        let curves = conclusions.curves().to_vec();
+        let extended = extend(&series, &curves);
         let recommended = Recommended::from_conclusions(conclusions, &extended);
-        Ok(Figures { conclusions, series, extended, on_words, recommended, page })
+        Ok(Figures { limits: conclusions.limits(), curves, series, extended, on_words, recommended, page })
     }
 
     /// Prepares several sweeps, whose series are named as by [`rename::across_sweeps`].
@@ -77,11 +77,17 @@ impl<'c, 'a> Figures<'c, 'a> {
             let applies = |one: &&Rename| named(sweeps, std::slice::from_ref(*one)).is_ok();
             named(sweeps, &renames.iter().filter(applies).cloned().collect::<Vec<_>>())
         });
-        let conclusions = combined.conclusions();
-        let recommended = Recommended::from_conclusions(conclusions, &series);
+        let sweeps = combined.conclusions().iter().map(|(_, conclusions)| conclusions);
+        let curves: Vec<Curve<'a>> = sweeps.clone().flat_map(Conclusions::curves).cloned().collect();
+        let extended = extend(&series, &curves);
+        let mut recommended: Vec<Recommended> =
+            sweeps.flat_map(|conclusions| Recommended::from_conclusions(conclusions, &extended)).collect();
+        // The stars are the rows of the table of designs.
+        recommended.retain(|star| !star.is_unclear);
         Ok(Figures {
-            conclusions,
-            extended: series.clone(),
+            limits: combined.limits(),
+            curves,
+            extended,
             series,
             on_words: on_words.transpose()?,
             recommended,
@@ -93,7 +99,7 @@ impl<'c, 'a> Figures<'c, 'a> {
     /// they share none, draws the frontier, which needs none.
     pub fn draw_comparison(&self, combined: &Combined<'_>) -> anyhow::Result<String> {
         match Series::share_axis(&self.series) {
-            true => overlay::render(self.content(), combined.sweeps()),
+            true => overlay::render(Content { series: &self.extended, ..self.content() }, combined.sweeps()),
             false => self.draw(FRONTIER),
         }
     }
@@ -110,14 +116,14 @@ impl<'c, 'a> Figures<'c, 'a> {
             {
                 Content { series, recommended: &[], ..self.content() }
             }
-            _ if [MESSAGES, BYTES, FRONTIER].contains(&name) => {
+            _ if [MESSAGES, BYTES, FRONTIER, DISTRIBUTION, HEAT_MAP].contains(&name) => {
                 Content { series: &self.extended, ..self.content() }
             }
             _ => self.content(),
         };
         match name {
-            LATENCY_FIT => latency::render(content, self.conclusions.curves()),
-            HEAT_MAP => heat_map::render(content, self.conclusions.curves()),
+            LATENCY_FIT => latency::render(content, &self.curves),
+            HEAT_MAP => heat_map::render(content, &self.curves),
             _ => draw(content),
         }
     }
@@ -143,8 +149,12 @@ impl<'c, 'a> Figures<'c, 'a> {
         if !(2..=MAX_SEPARATE_PLOTS).contains(&self.series.len()) {
             return Ok(pictures);
         }
-        for (series, curve) in self.series.chunks(1).zip(self.conclusions.curves().chunks(1)) {
-            if curve[0].rows().iter().filter(|row| row.point.latencies.iter().any(Option::is_some)).count()
+        for (series, curve) in self.series.chunks(1).zip(self.curves.chunks(1)) {
+            if curve[0]
+                .rows()
+                .iter()
+                .filter(|row| row.is_listed && row.point.latencies.iter().any(Option::is_some))
+                .count()
                 < 2
             {
                 continue;
@@ -167,8 +177,7 @@ impl<'c, 'a> Figures<'c, 'a> {
     }
 
     fn content(&self) -> Content<'_> {
-        let limits = self.conclusions.limits();
-        Content { series: &self.series, limits, recommended: &self.recommended, page: self.page }
+        Content { series: &self.series, limits: self.limits, recommended: &self.recommended, page: self.page }
     }
 
     fn applies(&self, name: &str) -> bool {
@@ -186,8 +195,13 @@ impl<'c, 'a> Figures<'c, 'a> {
             EFFECTS => Parameter::varying(runs()).len() > 1,
             DISTRIBUTION => runs().any(|run| run.settings.workload.has_stable_latencies()),
             BREAKDOWN => self.series.iter().any(|one| !Breakdown::all(one).is_empty()),
-            HEAT_MAP => heat_map::has_heat_map(&self.series),
+            HEAT_MAP => heat_map::has_heat_map(&self.series) && heat_map::has_heat_map(&self.extended),
             _ => true,
         }
     }
+}
+
+/// Adds to each of `series` the runs that followed the grid of its curve.
+fn extend<'a>(series: &[Series<'a>], curves: &[Curve<'a>]) -> Vec<Series<'a>> {
+    series.iter().zip(curves).map(|(series, curve)| series.with_runs(curve.further())).collect()
 }

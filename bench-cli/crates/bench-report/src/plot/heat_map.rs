@@ -44,6 +44,10 @@ pub fn has_heat_map(series: &[Series<'_>]) -> bool {
         && [series.len(), columns(series).len()].iter().all(|side| (2..=MAX_SIDE).contains(side))
 }
 
+pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+    render(content, content.conclusions().curves())
+}
+
 /// Draws the plot as SVG, with the verdicts of `curves`.
 ///
 /// # Errors
@@ -159,8 +163,8 @@ impl<'a> HeatMap<'a> {
         let (mut cells, mut unclear) = (BTreeSet::new(), 0);
         for (row, curve) in (0..).zip(curves) {
             for Row { point, verdicts, .. } in curve.rows() {
-                unclear += usize::from(verdicts[index] == Verdict::Unclear);
-                if verdicts[index] == Verdict::Pass {
+                unclear += usize::from(verdicts[index].verdict() == Verdict::Unclear);
+                if verdicts[index].verdict() == Verdict::Pass {
                     cells.insert((self.xs.partition_point(|&x| x < point.x) as i32, row));
                 }
             }
@@ -245,7 +249,6 @@ impl<'a> HeatMap<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compat::heat_map_plot as draw;
     use bench_sweep::analysis::{Conclusions, FitRange};
     use bench_sweep::examples::{example, with_max};
     use bench_test::options::value::Value;

@@ -20,8 +20,7 @@ use super::shapes::{self, Point};
 use super::side_by_side;
 use super::style::{self, INK, Look};
 use super::verdicts::Strip;
-pub use crate::compat::latency_plot as draw;
-use crate::equation::{constant, equation, fitted_range};
+use crate::sentences::equation::{constant, equation, fitted_range};
 use bench_harness::plural::count;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
@@ -353,6 +352,14 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
     let crossings = [axes.y.start, axes.y.end].map(|y| (y - line.intercept) / line.slope);
     let [low, high] = if line.slope > 0.0 { crossings } else { [crossings[1], crossings[0]] };
     range.start.max(low)..range.end.min(high)
+}
+
+/// Draws latency with lines through all runs as SVG, with a panel per series, all on the same axes.
+///
+/// # Errors
+/// If no run is ok.
+pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+    render(content, content.conclusions().curves())
 }
 
 #[cfg(test)]

@@ -40,7 +40,7 @@ pub mod effects;
 mod figures;
 mod file;
 mod frontier;
-pub(crate) mod heat_map;
+mod heat_map;
 mod key;
 mod labels;
 pub mod latency;
@@ -68,7 +68,7 @@ pub use self::file::{check_output, write};
 pub use self::heat_map::has_heat_map;
 use self::page::Page;
 pub use self::recommended::Recommended;
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::{Conclusions, FitRange, Series};
 use bench_sweep::spec::Limits;
 
 /// The input of a plot.
@@ -88,6 +88,11 @@ impl<'a> Content<'a> {
     /// Creates content for a screen, without limits or recommendations.
     pub const fn of(series: &'a [Series<'a>]) -> Content<'a> {
         Content { series, limits: &[], recommended: &[], page: Page::SCREEN }
+    }
+
+    /// Concludes from the series alone, for callers that have no sweep.
+    fn conclusions(self) -> Conclusions<'a> {
+        Conclusions::from_series(self.series.to_vec(), FitRange::ALL, self.limits)
     }
 }
 
@@ -126,11 +131,7 @@ pub const PLOTS: &[PlotKind] = &[
     (FRONTIER, "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
-    (
-        HEAT_MAP,
-        "Messages and latency of each configuration, and where the limits are met",
-        crate::compat::heat_map_plot,
-    ),
+    (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", heat_map::draw),
     (BREAKDOWN, "Where the median value spends its time", breakdown::draw),
     (BYTES, "Bytes between nodes per operation", messages::draw_bytes),
 ];

@@ -15,7 +15,7 @@ use super::rename::{self, Rename};
 use super::runs::{self, RunPoint, note};
 use super::style::{self, Look};
 use bench_harness::plural::count;
-use bench_sweep::analysis::conclusions::combined::COSTS;
+use bench_sweep::analysis::conclusions::ranking::COSTS;
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::record::RunRecord;
 

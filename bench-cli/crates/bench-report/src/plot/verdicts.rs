@@ -35,13 +35,14 @@ impl<'a> Strip<'a> {
         recommended: &'a [Recommended],
     ) -> Strip<'a> {
         let row = |(index, limits): (usize, &Limits)| {
-            (limits.goal().challenge.unwrap_or("limits"), curve.verdicts(index, limits))
+            let verdicts = curve.rows().iter().map(|row| (row.point.x, row.verdicts[index].verdict()));
+            (limits.goal().challenge.unwrap_or("limits"), verdicts.collect())
         };
         let own = |record| Some((series.x(record)?, format!("your {}", series.axis.label(&record.run))));
         Strip {
             rows: limits.iter().enumerate().map(row).collect(),
             stars: recommended.iter().filter(|one| one.series == series.name).collect(),
-            own: curve.own().and_then(own),
+            own: curve.as_written().and_then(own),
         }
     }
 
@@ -93,10 +94,7 @@ impl<'a> Strip<'a> {
             chart.canvas.line(&ends, style::GRID, 1.0);
             for &(x, verdict) in verdicts {
                 let at = (chart.position((x, bottom)).0, y.into());
-                // Fresh runs may have confirmed what the table leaves undecided.
-                let is_answer =
-                    self.rows.len() == 1 && self.stars.iter().any(|one| one.x == x && !one.is_unclear);
-                symbol(chart.canvas, at, if is_answer { Verdict::Pass } else { verdict });
+                symbol(chart.canvas, at, verdict);
             }
         }
     }

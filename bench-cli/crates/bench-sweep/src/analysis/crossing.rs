@@ -102,7 +102,8 @@ mod tests {
         let records: Vec<RunRecord> =
             [200, 400, 600, 800].into_iter().flat_map(|timeout| [1, 2, 3].map(|n| run(timeout, n))).collect();
         let limits = Limits { max: Some(Duration::from_millis(limit_ms)), ..Limits::default() };
-        let conclusions = conclude(&records, View::new(&[limits]));
+        let runs = crate::analysis::SweepRuns::from_rows(&records);
+        let conclusions = conclude(&runs, View::new(&[limits]));
         conclusions.scenarios()[0].decisions()[0].crossing().map(|(_, crossing)| crossing.to_string())
     }
 

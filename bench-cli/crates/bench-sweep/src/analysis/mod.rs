@@ -1,9 +1,11 @@
 //! Analyses the records of a sweep.
 //!
-//! Nothing here does I/O. Start with [`conclude`]: rows go in, and [`Conclusions`] come out. It uses these modules:
+//! Nothing here does I/O. Start with [`conclude`]: the [`SweepRuns`] go in, and [`Conclusions`] come out. It uses these modules:
 //!
 //! | module | what it answers |
 //! |---|---|
+//! | [`runs`] | why each attempt was made, and what its failure means |
+//! | [`passing`] | whether a configuration passes |
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
 //! | [`metric_table`] | what is measured in a run |
 //! | [`metric`] | which metrics are predicted and compared |
@@ -44,7 +46,11 @@ mod metric_table;
 pub mod names;
 pub mod pareto;
 pub mod parity;
+#[doc(hidden)]
+pub mod passing;
 pub mod published;
+#[doc(hidden)]
+pub mod runs;
 pub mod series;
 pub mod threshold;
 pub mod warning;
@@ -62,6 +68,8 @@ pub use goal::Goal;
 pub use metric::Metric;
 #[doc(hidden)]
 pub use metric_table::MetricDef;
+#[doc(hidden)]
+pub use runs::SweepRuns;
 pub use series::Series;
 pub use threshold::Threshold;
 pub use warning::Warning;

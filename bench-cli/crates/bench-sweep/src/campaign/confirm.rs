@@ -11,9 +11,9 @@ use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
 use super::sweep::{KeptNode, folder};
 use crate::analysis::Series;
+use crate::analysis::SweepRuns;
 use crate::analysis::advice::AIMS;
 use crate::analysis::advice::BestConfiguration;
-use crate::analysis::conclusions::Candidate;
 use crate::analysis::{Conclusions, Metric, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
@@ -24,7 +24,8 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
 pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
-    let chosen = chosen(sweep, &conclude(&sweep.records, View::new(limits)))?;
+    let runs = SweepRuns::from_rows(&sweep.records);
+    let chosen = chosen(sweep, &conclude(&runs, View::new(limits)))?;
     Ok(chosen.into_iter().map(|(best, _)| best).collect())
 }
 
@@ -51,9 +52,11 @@ pub fn chosen<'a>(
             let listed = decision.advice().best(metric);
             let best =
                 answer.or_else(|| decision.candidates().iter().find(|one| Some(&one.assessed) == listed));
-            recommended.extend(best.cloned().map(|Candidate { assessed, runs }| {
-                (BestConfiguration { limits: *decision.limits(), aim, assessed }, runs)
-            }));
+            if let Some(best) = best {
+                let configuration =
+                    BestConfiguration { limits: *decision.limits(), aim, assessed: best.assessed.clone() };
+                recommended.push((configuration, best.shown_runs().to_vec()));
+            }
         }
     }
     ensure!(

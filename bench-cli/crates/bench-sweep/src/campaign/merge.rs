@@ -14,6 +14,7 @@ use super::sweep::origin::Origin;
 use super::sweep::{
     CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match, recorded,
 };
+use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{self, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
@@ -118,7 +119,23 @@ pub fn merge_reporting(
             .context("cannot merge into the existing rows (--force replaces them)")?;
         earlier = stored.records;
     }
+    let mut replaced = Vec::new();
+    for part in &parts {
+        for mut attempt in attempts::read(&part.folder)? {
+            relocate_log(&mut attempt.record, &part.folder, out);
+            replaced.push(attempt);
+        }
+    }
+    let failed: Vec<RunRecord> =
+        shard_records.iter().chain(&earlier).filter(|run| !run.is_ok()).cloned().collect();
     let records = deduplicate(shard_records, earlier, &grid);
+    let dropped =
+        failed.into_iter().filter(|failed| !records.iter().any(|kept| is_same_attempt(kept, failed)));
+    replaced.extend(dropped.map(|record| Replaced { record, reason: RetryReason::Duplicate }));
+    if replace {
+        super::sweep::replaced::remove(out)?;
+    }
+    super::sweep::replaced::store(out, replaced)?;
     let mut latencies = LatencyFile::open(out, parameters, replace)?;
     let damaged = parts.iter().filter(|part| part.has_unread_lines);
     let of_shards: Vec<String> =

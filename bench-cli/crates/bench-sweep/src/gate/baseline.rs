@@ -1,6 +1,8 @@
 //! Checks that a sweep has results for all that its baseline has. Comparing values would miss this, since only ok
 //! runs have values.
 
+use std::collections::HashSet;
+
 use bench_harness::plural::count;
 
 use super::sweep::Progress;
@@ -62,6 +64,16 @@ impl<'a> Sweeps<'a> {
             self.doubt_absent(&absent, checks);
         }
         shared.iter().for_each(|configuration| self.check_failures(configuration, checks));
+        // A row that the baseline has too is held to the baseline's failures.
+        let paired: HashSet<*const RunRecord> = shared
+            .iter()
+            .flat_map(|configuration| &configuration.runs[1])
+            .map(|run| std::ptr::from_ref(*run))
+            .collect();
+        self.after.check_failures(
+            |row| required == Required::Subset || paired.contains(&std::ptr::from_ref(row)),
+            checks,
+        );
         shared.retain(|configuration| configuration.counts().iter().all(|counts| counts.ok > 0));
         self.doubt_missing_values(&shared, metrics, checks);
         shared

@@ -60,10 +60,7 @@ pub fn conditions(sweep: &GatedSweep<'_>, conditions: &[Condition], conclusions:
         Condition::UnmetAnywhere => check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks),
     };
     let covered = conditions.iter().map(check).collect();
-    let failed = sweep.records.iter().filter(|run| run.is_result() && !run.is_ok()).count();
-    if failed > 0 {
-        checks.failures.push(format!("{failed} of {} failed", count(sweep.records.len(), "run")));
-    }
+    sweep.check_failures(|_| false, &mut checks);
     checks.close(covered)
 }
 
@@ -138,7 +135,7 @@ fn check_unmet(
 }
 
 fn is_met(decision: &Decision<'_>) -> bool {
-    decision.candidates().iter().any(|candidate| decision.is_always_met_by(candidate))
+    decision.candidates().iter().any(|candidate| candidate.judgement.is_within_limits())
 }
 
 /// Names a limited metric that a configuration lacks which is otherwise within the limits.

@@ -6,10 +6,12 @@
 //! | `regression` | `--fail-on-regression` |
 //! | `parity` | `parity` |
 //!
-//! A gate records what it checked in [`Checks`], which alone can construct a pass.
+//! A gate records what it checked in [`Checks`], which alone can construct a pass. `failures` says what a failed
+//! attempt does to all of them.
 
 mod baseline;
 mod conditions;
+mod failures;
 mod parity;
 mod regression;
 mod sweep;
@@ -18,6 +20,7 @@ use std::path::PathBuf;
 
 pub use self::baseline::Required;
 pub use self::conditions::{Condition, conditions, unmet};
+pub use self::failures::{has_failed, unexplained_failure};
 pub use self::parity::parity;
 pub use self::regression::regression;
 pub use self::sweep::{GatedSweep, Unfinished};
@@ -66,6 +69,8 @@ struct Checks {
     failures: Vec<String>,
     /// Only the first doubt is kept, since later ones often follow from it.
     doubt: Option<Doubt>,
+    /// The failed runs that do not decide the gate, such as `2 failed runs of the search`.
+    uncovered: Vec<String>,
 }
 
 impl Checks {
@@ -74,7 +79,7 @@ impl Checks {
     }
 
     /// Answers. A failure stands whatever is missing; a pass needs a value that passed, and no doubt.
-    fn close(self, covered: Vec<String>) -> Gate {
+    fn close(self, mut covered: Vec<String>) -> Gate {
         match self {
             Checks { failures, .. } if !failures.is_empty() => Gate::Fail(failures),
             Checks { doubt: Some(doubt), .. } => Gate::Undecided(doubt),
@@ -82,7 +87,18 @@ impl Checks {
                 missing: "no run has a value to check".to_owned(),
                 commands: Vec::new(),
             }),
-            Checks { .. } => Gate::Pass(Covered(covered)),
+            Checks { uncovered, .. } => {
+                if let Some(last) = covered.last_mut()
+                    && !uncovered.is_empty()
+                {
+                    *last = format!(
+                        "{}. This does not cover {}.",
+                        last.trim_end_matches('.'),
+                        uncovered.join(" and ")
+                    );
+                }
+                Gate::Pass(Covered(covered))
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ use bench_harness::plural::count;
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required};
 use crate::analysis::MetricDef;
+use crate::analysis::SweepRuns;
 use crate::analysis::advice::{PROOF, Verdict};
 use crate::analysis::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
@@ -66,7 +67,8 @@ fn check_as_written(
         return checks.doubt(missing, []);
     }
     let Some(change) = before.rewritten_in(after) else { return };
-    let (old, mut new) = (before.own_runs(), after.own_runs());
+    let old: Vec<RunRecord> = before.runs.as_written().into_iter().cloned().collect();
+    let mut new: Vec<RunRecord> = after.runs.as_written().into_iter().cloned().collect();
     if let Some((sweep, _)) = [(after, &new), (before, &old)].into_iter().find(|(_, runs)| runs.is_empty()) {
         let resume = (!sweep.build.own_values().is_empty()).then(|| sweep.with_flags(""));
         return checks.doubt(format!("{change}, and {} has not measured its own value", sweep.name), resume);
@@ -80,8 +82,9 @@ fn check_as_written(
             }
         }
     }
-    let [old, new] = [(before, &old), (after, &new)]
-        .map(|(sweep, runs)| GatedSweep::of_records(&sweep.name, runs).as_whole());
+    let [old, new] = [old, new].map(|records| SweepRuns::from_rows(&records));
+    let old = GatedSweep::without_plan(&before.name, &old).as_whole();
+    let new = GatedSweep::without_plan(&after.name, &new).as_whole();
     match regression(&old, &[new], question, Required::All).pop() {
         Some(Gate::Fail(reasons)) => {
             checks.failures.push(format!("{change}, and what was {}", reasons.join("; what was ")))

@@ -8,11 +8,12 @@ use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 
 use super::{Checks, Command};
+use crate::analysis::SweepRuns;
 use crate::analysis::series::{Point, Series};
+use crate::campaign::sweep::folder::build_in;
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{SHARDS_FOLDER, StoredSweep, extension};
 use crate::campaign::tune;
-use crate::campaign::{answer, sweep::folder::build_in};
 use crate::engine::Backend;
 use crate::record::RunRecord;
 use crate::spec::description::Build;
@@ -23,6 +24,8 @@ use crate::spec::{Parameter, RunSpec, SweepSpec};
 #[derive(Clone, Debug)]
 pub struct GatedSweep<'a> {
     pub(super) name: String,
+    pub(super) runs: &'a SweepRuns,
+    /// The rows of the grid.
     pub(super) records: &'a [RunRecord],
     spec: Option<&'a SweepSpec>,
     /// The sweep's folder, as commands name it.
@@ -56,10 +59,10 @@ pub struct Unfinished {
 }
 
 impl<'a> GatedSweep<'a> {
-    /// Reads what was planned from the folder of `sweep`. Messages call the sweep `name`.
-    pub fn new(name: &str, sweep: &'a StoredSweep) -> GatedSweep<'a> {
+    /// Reads what was planned from the folder of `sweep`, whose attempts are `runs`. Messages call the sweep `name`.
+    pub fn new(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSweep<'a> {
         let folder = sweep.csv.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
-        let mut gated = GatedSweep::of_records(name, &sweep.records);
+        let mut gated = GatedSweep::without_plan(name, runs);
         let Some(spec) = &sweep.spec else {
             return GatedSweep {
                 progress: Progress::Unknown { is_torn: sweep.torn_line.is_some() },
@@ -82,12 +85,13 @@ impl<'a> GatedSweep<'a> {
         gated
     }
 
-    /// Wraps records whose plan is unknown.
-    pub fn of_records(name: &str, records: &'a [RunRecord]) -> GatedSweep<'a> {
+    /// Wraps runs whose plan is unknown.
+    pub fn without_plan(name: &str, runs: &'a SweepRuns) -> GatedSweep<'a> {
         let progress = Progress::Unknown { is_torn: false };
         GatedSweep {
             name: name.to_owned(),
-            records,
+            runs,
+            records: runs.grid(),
             spec: None,
             folder: PathBuf::new(),
             build: Build::default(),
@@ -111,17 +115,6 @@ impl<'a> GatedSweep<'a> {
 
     pub fn unfinished(&self) -> Option<&Unfinished> {
         if let Progress::Unfinished(unfinished) = &self.progress { Some(unfinished) } else { None }
-    }
-
-    /// Returns the runs of the node's source as it is written, from the grid or from after it.
-    pub(super) fn own_runs(&self) -> Vec<RunRecord> {
-        let further = self
-            .spec
-            .and_then(|spec| answer::read(&self.folder, spec, self.records).ok())
-            .unwrap_or_default()
-            .further;
-        let own = self.build.own_values();
-        self.records.iter().chain(&further).filter(|record| record.run.has_values(&own)).cloned().collect()
     }
 
     /// Says how the varied constants of `later` are written differently, which no row of a grid shows.
@@ -214,10 +207,16 @@ impl<'a> GatedSweep<'a> {
 
     /// Returns the command that measures all configurations again.
     pub(super) fn repeated(&self) -> Option<Command> {
-        if self.spec.is_some() {
-            return Some(self.with_flags(" --force"));
-        }
-        Some(self.command(&self.plan()?))
+        self.repeated_with("")
+    }
+
+    pub(super) fn repeated_with(&self, flags: &str) -> Option<Command> {
+        let mut command = match self.spec {
+            Some(_) => self.with_flags(" --force"),
+            None => self.command(&self.plan()?),
+        };
+        command.text.push_str(flags);
+        Some(command)
     }
 
     /// Returns the command that extends the sweep to `runs` repetitions, unless it has as many.

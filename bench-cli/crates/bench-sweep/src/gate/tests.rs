@@ -6,11 +6,13 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::analysis::compare::CompareOptions;
-use crate::analysis::{View, conclude};
+use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::StoredSweep;
 use crate::examples::example;
 use crate::record::{RunRecord, Status};
 use crate::spec::{Limits, SweepSpec};
+
+mod purposes;
 
 const TIMEOUTS: [u64; 3] = [100, 200, 300];
 
@@ -53,7 +55,9 @@ fn ended(mut sweep: StoredSweep, timeout: u64, repetitions: &[u32], status: Stat
 }
 
 fn compared_with(before: &StoredSweep, after: &StoredSweep, limits: &[Limits], required: Required) -> Gate {
-    let [before, after] = [("old", before), ("new", after)].map(|(name, one)| GatedSweep::new(name, one));
+    let runs = [before, after].map(|sweep| SweepRuns::from_rows(&sweep.records));
+    let before = GatedSweep::new("old", before, &runs[0]);
+    let after = GatedSweep::new("new", after, &runs[1]);
     regression(&before, &[after], (&CompareOptions::default(), limits), required).remove(0)
 }
 
@@ -63,15 +67,17 @@ fn compared(before: &StoredSweep, after: &StoredSweep) -> Gate {
 
 fn held_to(sweep: &StoredSweep, condition: &str) -> Gate {
     let limits = [Limits { max: Some(Duration::from_millis(350)), ..Limits::default() }];
+    let runs = SweepRuns::from_rows(&sweep.records);
     conditions(
-        &GatedSweep::new("new", sweep),
+        &GatedSweep::new("new", sweep, &runs),
         &[condition.parse().unwrap()],
-        &conclude(&sweep.records, View::new(&limits)),
+        &conclude(&runs, View::new(&limits)),
     )
 }
 
 fn on_a_par(before: &StoredSweep, after: &StoredSweep) -> Gate {
-    parity(&GatedSweep::new("old", before), &GatedSweep::new("new", after), Required::All)
+    let runs = [before, after].map(|sweep| SweepRuns::from_rows(&sweep.records));
+    parity(&GatedSweep::new("old", before, &runs[0]), &GatedSweep::new("new", after, &runs[1]), Required::All)
 }
 
 /// Asserts that the answer, its sentences and its commands contain `expected`.
@@ -112,7 +118,8 @@ fn a_pass_names_what_is_worse_but_not_gated() {
     let options =
         CompareOptions { figures: vec![crate::analysis::Metric::MsgsPerOp], ..CompareOptions::default() };
     let sweeps = [steady("old"), sweep("new", 3, |_, _| 1.5)];
-    let [before, after] = sweeps.each_ref().map(|one| GatedSweep::new("one", one));
+    let runs = sweeps.each_ref().map(|sweep| SweepRuns::from_rows(&sweep.records));
+    let [before, after] = [0, 1].map(|index| GatedSweep::new("one", &sweeps[index], &runs[index]));
     let gate = regression(&before, &[after], (&options, &[]), Required::All).remove(0);
     assert_says(
         &gate,

@@ -5,6 +5,8 @@
 //! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`, and routes in
 //! `routes.csv`. All three files are parsed by [`lines`] and written by [`table_file`].
 
+#[doc(hidden)]
+pub mod attempts;
 mod cell;
 pub mod columns;
 pub mod csv_file;

@@ -7,6 +7,7 @@ use bench_test::options::node::Node;
 use bench_test::options::shell;
 use bench_test::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
 
+use super::file::DEFAULT_BATCH_TIMEOUTS;
 use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
 use super::sweep::{Grid, SweepSpec};
@@ -24,12 +25,25 @@ impl SweepSpec {
         let here = std::env::current_dir().ok()?;
         let folder = std::path::absolute(folder).ok()?;
         let mut places = std::iter::once(here.as_path()).chain(folder.ancestors());
-        let is_source = self.env.iter().any(|variable| variable.name() == SOURCE_VARIABLE);
+        let is_source = self.has_source();
         let is_start = |place: &&Path| {
             program.is_relative()
                 && (place.join(program).is_file() || is_source && place.join(program).exists())
         };
         places.find(is_start).map(Path::to_owned)
+    }
+
+    /// Returns whether the node is built by `--source`.
+    pub(crate) fn has_source(&self) -> bool {
+        self.env.iter().any(|variable| variable.name() == SOURCE_VARIABLE)
+    }
+
+    /// Returns whether the batch timeouts include all the default ones.
+    #[doc(hidden)]
+    pub fn has_default_timeouts(&self) -> bool {
+        let timeouts = self.grid.values(&Parameter::BatchTimeout);
+        let defaults = Parameter::BatchTimeout.read(DEFAULT_BATCH_TIMEOUTS);
+        defaults.is_ok_and(|defaults| defaults.iter().all(|default| timeouts.contains(default)))
     }
 
     /// Returns the shell command that runs this sweep.

@@ -90,8 +90,8 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
                         td { (value) " " small { "(" (remark) } }
                     } @else if let Some(limits) = cell.strip_prefix("missed: ") {
                         td class="failed" { "missed: " small { (limits) } }
-                    } @else if cell == "passed" || cell == "failed" {
-                        td class=(cell) { (cell) }
+                    } @else if let Some(verdict) = ["passed", "failed"].into_iter().find(|verdict| cell.trim_end_matches([' ', '★']) == *verdict) {
+                        td class=(verdict) { (cell) }
                     } @else {
                         td { (cell) }
                     }

@@ -22,6 +22,7 @@ use crate::options::usage::UsageError;
 use crate::parallel::{cores, in_parallel};
 use crate::runner::{RunControl, execute, probe};
 use crate::signals;
+use crate::signals::CaughtSignals;
 
 /// The longest time of operations, and of the recovery after them.
 const PHASE: Duration = Duration::from_secs(4);
@@ -125,7 +126,15 @@ impl Source {
                     self.list(BATCH_TIMEOUT, all)
                 )]);
             }
-            (Effort::Experiment, _) => self.experiment(conditions)?,
+            (Effort::Experiment, _) => {
+                let caught = CaughtSignals::catch()?;
+                let effects = self.experiment(conditions);
+                // Ctrl-C also ends the compilers, whose errors then say nothing about the source.
+                if let Some(signal) = caught.arrived() {
+                    bail!(RunError::Interrupted(signal));
+                }
+                effects?
+            }
         };
         let Some(Effect { constant, .. }) = effects.first() else { return Ok(Vec::new()) };
         let (vary, code) = (
@@ -151,6 +160,19 @@ impl Source {
             .collect();
         self.varied.push(Varied::new(BATCH_TIMEOUT, constant, None));
         Ok(others)
+    }
+
+    /// Says that the batch timeout is not varied, and how to vary it too. Returns `None` if the source has no duration.
+    pub fn fixed_timeout_note(&self) -> Option<String> {
+        const MAX_LISTED: usize = 4;
+        let candidates = self.candidates();
+        let listed = candidates.get(..MAX_LISTED).unwrap_or(&candidates);
+        (!listed.is_empty()).then(|| {
+            format!(
+                "note: with --param, the batch timeout stays as it is written; to vary it too, add its constant:{}",
+                self.list(BATCH_TIMEOUT, listed)
+            )
+        })
     }
 
     /// Returns whether the node may read its batch timeout from the environment.

@@ -13,9 +13,12 @@ use super::series::Series;
 use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
 
+#[doc(hidden)]
+pub const FEWEST_MESSAGES: &str = "fewest messages";
+
 /// The metrics that a recommendation can minimise, each with its label.
 pub(crate) const AIMS: [(Metric, &str); 2] =
-    [(Metric::MsgsPerOp, "fewest messages"), (Metric::Max, "lowest latency")];
+    [(Metric::MsgsPerOp, FEWEST_MESSAGES), (Metric::Max, "lowest latency")];
 
 /// A configuration that a sweep recommends.
 #[derive(Clone, Debug, PartialEq)]
@@ -43,7 +46,12 @@ pub struct Advice {
 impl Advice {
     /// Assesses every timeout of every series, and suggests follow-up sweeps.
     pub fn on(series: &[Series<'_>], limits: Limits) -> Advice {
-        let assessed: Vec<Assessed> = series.iter().flat_map(|series| assess(series, &limits)).collect();
+        let assessed = series.iter().flat_map(|series| assess(series, &limits)).collect();
+        Advice::from_assessed(series, limits, assessed)
+    }
+
+    /// Suggests follow-up sweeps for `series`, whose configurations are `assessed` already.
+    pub(super) fn from_assessed(series: &[Series<'_>], limits: Limits, assessed: Vec<Assessed>) -> Advice {
         let mut advice = Advice { limits, assessed, next: Vec::new() };
         // Suggest sweeps only if the x axis is the batch timeout. For other parameters, we do not know in
         // which direction the metrics change.
@@ -54,7 +62,7 @@ impl Advice {
         let by_series = advice.assessed.chunk_by(|a, b| a.series == b.series);
         let promising =
             by_series.filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
-        advice.next = promising.filter_map(|own| next_sweep(own, &limits)).collect();
+        advice.next = promising.filter_map(|assessed| next_sweep(assessed, &limits)).collect();
         advice
     }
 

@@ -1,4 +1,4 @@
-//! Decides whether a batch timeout reliably meets the limits.
+//! Predicts the next run of each batch timeout, from which [`judge`] decides whether it reliably meets the limits.
 //!
 //! "Reliably" means that one further run at that timeout would stay below every limit with 95 % confidence:
 //! its upper prediction bound, mean · (1 + t · s · √(1 + 1/r)), is below the limit.
@@ -24,6 +24,7 @@ use bench_harness::named;
 
 use crate::analysis::metric::Metric;
 use crate::analysis::metric_table::MetricDef;
+use crate::analysis::passing::{NextRun, judge};
 use crate::analysis::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -134,42 +135,46 @@ pub fn is_evidence(record: &RunRecord) -> bool {
 
 /// Assesses each value on the horizontal axis of a series.
 pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
-    // A timeout without evidence still shows what was measured.
-    let predictors = series.records.chunk_by(|a, b| series.x(a) == series.x(b)).flat_map(|here| {
-        let evidence = limits.evidence(here.iter().copied());
-        if evidence.is_empty() { here.to_vec() } else { evidence }
-    });
-    let predictors = Series { records: predictors.collect(), ..series.clone() };
-    let sample = |metric| (metric, Groups::of(&predictors.values_of(metric)));
-    let (samples, goal) = (Metric::ALL.map(|metric| sample(metric.def())), limits.goal());
-    let limited: Vec<_> = goal.bounds.iter().map(|&(metric, limit)| (sample(metric), limit)).collect();
+    let predictors = predictors(series, limits);
+    let samples = Metric::ALL.map(|metric| Sample::new(metric.def(), &predictors));
+    let bounds = limits.goal().bounds;
+    let limited: Vec<(Sample, f64)> =
+        bounds.iter().map(|&(metric, limit)| (Sample::new(metric, &predictors), limit)).collect();
     let tail = (1.0 - CONFIDENCE) / limited.len().max(2) as f64;
-    let assessed = |Point { x, label, runs, .. }| {
-        let predicted =
-            |(metric, sample): &(&MetricDef, Groups)| predict(&sample.around(x), x, tail, metric.resolution);
-        let figures = samples.each_ref().map(predicted);
-        let bounds = limited.iter().map(|(sample, limit)| (predicted(sample), *limit));
-        let of_bounds = bounds.map(verdict_of_bound).max().unwrap_or(Verdict::Pass);
-        let verdict = verdict(&series.at(x).collect::<Vec<_>>(), of_bounds, limits);
-        Assessed { series: series.name.clone(), x, label, runs, verdict, figures }
-    };
-    series.by_x().into_iter().map(assessed).collect()
+    let mut assessed = Vec::new();
+    for Point { x, label, runs, .. } in series.by_x() {
+        let figures = samples.each_ref().map(|sample| sample.predict(x, tail));
+        let by_metric = limited.iter().map(|(sample, limit)| next_run(sample.predict(x, tail), *limit));
+        let next_run = by_metric.max().unwrap_or(NextRun::Within);
+        let verdict = judge(limits, &series.at(x).collect::<Vec<_>>(), next_run).verdict();
+        assessed.push(Assessed { series: series.name.clone(), x, label, runs, verdict, figures });
+    }
+    assessed
 }
 
-/// Judges the `runs` of one configuration. `of_bounds` is the verdict of their prediction bounds alone.
-fn verdict(runs: &[&RunRecord], of_bounds: Verdict, limits: &Limits) -> Verdict {
-    let evidence = limits.evidence(runs.iter().copied());
-    let has_failed =
-        evidence.iter().any(|run| !run.is_ok()) || evidence.iter().all(|run| limits.are_exceeded_by(run));
-    let can_pass = evidence.len() > 1
-        && evidence.iter().all(|run| limits.are_met_by(run))
-        && runs.iter().all(|run| run.is_result());
-    match of_bounds {
-        _ if evidence.is_empty() => Verdict::Unclear,
-        _ if has_failed => Verdict::Fail,
-        _ if can_pass && evidence.len() >= PROOF => Verdict::Pass,
-        Verdict::Pass if !can_pass => Verdict::Unclear,
-        _ => of_bounds,
+/// Keeps the runs from which the next is predicted. A timeout without evidence still shows what was measured.
+fn predictors<'a>(series: &Series<'a>, limits: &Limits) -> Series<'a> {
+    let mut records = Vec::new();
+    for runs in series.records.chunk_by(|a, b| series.x(a) == series.x(b)) {
+        let evidence = limits.evidence(runs.iter().copied());
+        records.extend(if evidence.is_empty() { runs.to_vec() } else { evidence });
+    }
+    Series { records, ..series.clone() }
+}
+
+/// The values of one metric along a series.
+struct Sample {
+    groups: Groups,
+    resolution: f64,
+}
+
+impl Sample {
+    fn new(metric: &MetricDef, series: &Series<'_>) -> Sample {
+        Sample { groups: Groups::of(&series.values_of(metric)), resolution: metric.resolution }
+    }
+
+    fn predict(&self, x: f64, tail: f64) -> Option<Predicted> {
+        predict(&self.groups.around(x), x, tail, self.resolution)
     }
 }
 
@@ -189,12 +194,12 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
     Some(Predicted { mean, margin })
 }
 
-fn verdict_of_bound((predicted, limit): (Option<Predicted>, f64)) -> Verdict {
+fn next_run(predicted: Option<Predicted>, limit: f64) -> NextRun {
     match predicted {
-        Some(Predicted { mean, margin: None }) if mean >= limit => Verdict::Fail,
-        Some(Predicted { mean, margin: Some(margin) }) if mean + margin < limit => Verdict::Pass,
-        Some(Predicted { mean, margin: Some(margin) }) if mean - margin >= limit => Verdict::Fail,
-        _ => Verdict::Unclear,
+        Some(Predicted { mean, margin: None }) if mean >= limit => NextRun::Beyond,
+        Some(Predicted { mean, margin: Some(margin) }) if mean + margin < limit => NextRun::Within,
+        Some(Predicted { mean, margin: Some(margin) }) if mean - margin >= limit => NextRun::Beyond,
+        _ => NextRun::Unknown,
     }
 }
 

@@ -3,7 +3,9 @@
 
 use super::{name, pairs};
 use crate::analysis::advice::{Assessed, Verdict, assess};
+use crate::analysis::runs::Attempt;
 use crate::analysis::{Advice, Metric, Series};
+use crate::analysis::{SweepRuns, View, conclude};
 use crate::spec::Limits;
 
 /// The results of two sweeps against one set of limits, for one combination of settings.
@@ -47,6 +49,24 @@ pub fn standings(limits: &[Limits], baseline: &[Series<'_>], other: &[Series<'_>
 }
 
 impl Standing {
+    /// Replaces the best configuration of each of the two `sweeps` that went on after its grid with its answer.
+    #[doc(hidden)]
+    pub fn use_answers(&mut self, sweeps: [&SweepRuns; 2]) {
+        for (best, sweep) in self.best.iter_mut().zip(sweeps) {
+            if sweep.attempts().all(Attempt::is_row) && sweep.written.is_empty() {
+                continue;
+            }
+            let conclusions = conclude(sweep, View::new(std::slice::from_ref(&self.limits)));
+            let is_only = conclusions.scenarios().len() == 1;
+            let mut decisions = conclusions.decisions();
+            if let Some((_, decision)) =
+                decisions.find(|(scenario, _)| is_only || scenario.name() == self.settings)
+            {
+                *best = decision.recommendation().map(|answer| answer.best.assessed.clone());
+            }
+        }
+    }
+
     fn new(limits: Limits, settings: &str, baseline: &[Series<'_>], other: &[Series<'_>]) -> Standing {
         let mut changes = Vec::new();
         for (before, after) in pairs(baseline, other) {

@@ -1,209 +1,110 @@
-//! Concludes from several sweeps at once, whatever their parameters and axes. Each sweep keeps series of its own, and
-//! the configurations of all sweeps compete within a scenario.
+//! Concludes from several sweeps at once, whatever their parameters and axes. Each sweep keeps its own series and its
+//! own answer.
 
-use super::{Conclusions, Decision, Scenario, View};
-use crate::analysis::advice::{Assessed, Verdict};
-use crate::analysis::series::Point;
-use crate::analysis::{Advice, Metric, MetricDef, Series};
-use crate::record::RunRecord;
-use crate::spec::{Names, Parameter};
-
-/// The metrics by which a configuration is cheapest.
-pub const COSTS: &[&MetricDef] = &[MetricDef::MSGS_PER_OP, MetricDef::BYTES_PER_OP];
+use super::ranking::{self, Ranking};
+use super::{Conclusions, View};
+use crate::analysis::{FitRange, Series, SweepRuns};
+use crate::spec::{Limits, Names, Parameter, RunSpec};
 
 /// One of several sweeps.
 #[derive(Clone, Copy, Debug)]
 pub struct Part<'a> {
     /// A name that no other part has.
     pub label: &'a str,
-    pub records: &'a [RunRecord],
+    pub runs: &'a SweepRuns,
     /// The axis that is stored with the sweep.
     pub axis: Option<&'a Parameter>,
 }
 
-impl Part<'_> {
-    /// Compares addresses, since two sweeps can have equal runs.
-    fn contains(&self, record: &RunRecord) -> bool {
-        self.records.as_ptr_range().contains(&std::ptr::from_ref(record))
+impl<'a> Part<'a> {
+    fn grid(&self) -> Vec<&'a RunSpec> {
+        self.runs.grid().iter().map(|record| &record.run).collect()
     }
 
     fn has(&self, parameter: &Parameter) -> bool {
-        self.records.iter().all(|record| parameter.of(&record.run).is_some())
+        self.runs.grid().iter().all(|record| parameter.of(&record.run).is_some())
     }
 
-    fn qualify<'s>(&self, series: Series<'s>) -> Series<'s> {
-        Series { name: format!("{} ({})", series.name, self.label), ..series }
+    fn group_on(&self, axis: &Parameter, names: &Names) -> Vec<Series<'a>> {
+        let mut names = names.clone();
+        names.axis = axis.clone();
+        Series::group_named(&names, self.runs.grid())
     }
 }
+
+/// The label of a sweep, and its series.
+pub type Labelled<'a> = (String, Vec<Series<'a>>);
 
 /// Everything that is said about several sweeps together.
 #[derive(Clone, Debug)]
 pub struct Combined<'a> {
-    parts: Vec<Part<'a>>,
-    sweeps: Vec<(String, Vec<Series<'a>>)>,
-    on_words: Option<Vec<(String, Vec<Series<'a>>)>>,
-    conclusions: Conclusions<'a>,
-}
-
-/// The best configurations of all sweeps, in one scenario and for one set of limits.
-#[derive(Clone, Debug)]
-pub struct Ranking<'a> {
-    /// The limits and the scenario. Without limits only the scenario, which is empty if there is no other.
-    pub title: String,
-    /// For each sweep, its cheapest configuration by each of [`COSTS`], without duplicates.
-    pub entries: Vec<Entry<'a>>,
-}
-
-/// A configuration of one sweep.
-#[derive(Clone, Debug)]
-pub struct Entry<'a> {
-    pub sweep: &'a str,
-    /// A name such as `hub at 100 ms`.
-    pub name: String,
-    pub runs: Vec<&'a RunRecord>,
-    /// `None` if there are no limits.
-    pub verdict: Option<Verdict>,
-    /// Whether every run is ok and within the limits.
-    pub is_always_met: bool,
-    is_recommended: bool,
+    conclusions: Vec<(&'a str, Conclusions<'a>)>,
+    sweeps: Vec<Labelled<'a>>,
+    on_words: Option<Vec<Labelled<'a>>>,
+    limits: Vec<Limits>,
+    fit_range: FitRange,
 }
 
 impl<'a> Combined<'a> {
     /// Concludes from `parts`. A sweep that lacks the axis of `view` keeps its own.
     pub fn new(parts: &[Part<'a>], view: View<'_>) -> Combined<'a> {
-        let all = Names::among_sweeps(parts.iter().flat_map(|part| part.records).map(|record| &record.run));
-        let names: Vec<Names> =
-            parts.iter().map(|part| all.of_part(part.records.iter().map(|record| &record.run))).collect();
-        let (mut sweeps, mut on_words) = (Vec::new(), Vec::new());
-        for (part, names) in parts.iter().zip(&names) {
-            let stored = parts.iter().filter_map(|other| other.axis);
-            let axis = view.axis.into_iter().chain(part.axis).chain(stored).find(|axis| part.has(axis));
-            let group = |axis: &Parameter| {
-                let mut names = names.clone();
-                names.axis = axis.clone();
-                (part.label.to_owned(), Series::group_named(&names, part.records))
-            };
-            let runs: Vec<_> = part.records.iter().map(|record| &record.run).collect();
-            sweeps.push(group(axis.filter(|axis| axis.is_numeric(&runs)).unwrap_or(&names.axis)));
-            on_words.push(axis.filter(|axis| axis.has_words(&runs)).map(|axis| (axis.clone(), group(axis))));
-        }
-        let on_words = on_words.into_iter().collect::<Option<Vec<_>>>();
-        let on_words = on_words.filter(|all| all.iter().all(|(axis, _)| *axis == all[0].0));
-        let qualified = parts
-            .iter()
-            .zip(&sweeps)
-            .flat_map(|(part, (_, own))| own.iter().map(|one| part.qualify(one.clone())));
-        let of_scenario = |_: &Names, runs: Vec<&'a RunRecord>| {
-            let mut all = Vec::new();
-            for (part, names) in parts.iter().zip(&names) {
-                let own = Series::group_runs(names, runs.iter().copied().filter(|run| part.contains(run)));
-                all.extend(
-                    own.into_iter().map(|one| part.qualify(Series { name: one.subject.clone(), ..one })),
-                );
+        let all_runs: Vec<&RunSpec> = parts.iter().flat_map(Part::grid).collect();
+        let all_names = Names::among_sweeps(all_runs.iter().copied());
+        let mut conclusions = Vec::new();
+        let mut sweeps = Vec::new();
+        let mut on_words = Vec::new();
+        for part in parts {
+            let runs = part.grid();
+            let names = all_names.of_part(runs.iter().copied());
+            let stored_axes = parts.iter().filter_map(|other| other.axis);
+            let axis = view.axis.into_iter().chain(part.axis).chain(stored_axes).find(|axis| part.has(axis));
+            let numeric_axis = axis.filter(|axis| axis.is_numeric(&runs)).unwrap_or(&names.axis);
+            let series = part.group_on(numeric_axis, &names);
+            conclusions.push((part.label, Conclusions::new(part.runs, series.clone(), view)));
+            sweeps.push((part.label.to_owned(), series));
+            if let Some(axis) = axis.filter(|axis| axis.has_words(&runs)) {
+                on_words.push((axis, (part.label.to_owned(), part.group_on(axis, &names))));
             }
-            all
-        };
+        }
+        let share_words =
+            on_words.len() == parts.len() && on_words.iter().all(|(axis, _)| *axis == on_words[0].0);
+        let settings = all_runs.iter().map(|run| &run.settings);
         Combined {
-            conclusions: Conclusions::grouped(qualified.collect(), view.fit_range, view.limits, of_scenario),
-            parts: parts.to_vec(),
+            conclusions,
             sweeps,
-            on_words: on_words.map(|all| all.into_iter().map(|(_, sweep)| sweep).collect()),
+            on_words: share_words.then(|| on_words.into_iter().map(|(_, sweep)| sweep).collect()),
+            limits: view.limits.iter().map(|limits| limits.at(settings.clone())).collect(),
+            fit_range: view.fit_range,
         }
     }
 
-    /// Returns the conclusions, whose series are those of [`Combined::sweeps`] under the names `series (sweep)`.
-    pub fn conclusions(&self) -> &Conclusions<'a> {
+    /// Returns the label and the conclusions of each sweep. Their series are those of [`Combined::sweeps`].
+    pub fn conclusions(&self) -> &[(&'a str, Conclusions<'a>)] {
         &self.conclusions
     }
 
-    /// Returns the label and the series of each sweep.
-    pub fn sweeps(&self) -> &[(String, Vec<Series<'a>>)] {
+    pub fn sweeps(&self) -> &[Labelled<'a>] {
         &self.sweeps
     }
 
     /// Like [`Combined::sweeps`], for plots with words side by side, if all sweeps have the same axis of words.
-    pub fn on_words(&self) -> Option<&[(String, Vec<Series<'a>>)]> {
+    pub fn on_words(&self) -> Option<&[Labelled<'a>]> {
         self.on_words.as_deref()
     }
 
-    /// Returns a ranking for each decision, or for each scenario if there are no limits.
+    /// Returns the limits. A challenge's name says how the runs of any sweep differ from its settings.
+    pub fn limits(&self) -> &[Limits] {
+        &self.limits
+    }
+
+    pub fn fit_range(&self) -> FitRange {
+        self.fit_range
+    }
+
+    /// Returns a ranking for each set of limits and each scenario.
     pub fn rankings(&self) -> Vec<Ranking<'a>> {
-        match self.conclusions.limits() {
-            [] => self.conclusions.scenarios().iter().map(|one| self.ranking(one, None)).collect(),
-            _ => self
-                .conclusions
-                .decisions()
-                .map(|(one, decision)| self.ranking(one, Some(decision)))
-                .collect(),
-        }
+        ranking::all(&self.conclusions, &self.limits)
     }
-
-    fn ranking(&self, scenario: &Scenario<'a>, decision: Option<&Decision<'a>>) -> Ranking<'a> {
-        let mut entries: Vec<Entry<'a>> = Vec::new();
-        for part in &self.parts {
-            let mut series = scenario.series().to_vec();
-            series.retain(|one| part.contains(one.records[0]));
-            let advice = decision.map(|one| Advice::on(&series, *one.limits()));
-            let own: Vec<_> =
-                series.iter().flat_map(|one| Entry::all(part.label, one, advice.as_ref())).collect();
-            let mut best: Vec<_> = COSTS.iter().filter_map(|cost| cheapest(&own, cost)).collect();
-            // Of configurations whose messages differ only by chance, a sweep recommends the fastest.
-            if let (Some(first), Some(recommended)) =
-                (best.first_mut(), own.iter().find(|one| one.is_recommended))
-            {
-                *first = recommended;
-            }
-            // A sweep without any cost, such as a table of latencies, is listed all the same.
-            best.extend(own.iter().min_by_key(|one| one.tier()).filter(|_| best.is_empty()));
-            best.dedup_by(|one, other| std::ptr::eq(*one, *other));
-            entries.extend(best.into_iter().cloned());
-        }
-        Ranking { title: decision.map_or_else(|| scenario.name(), |one| one.title().to_owned()), entries }
-    }
-}
-
-impl<'a> Ranking<'a> {
-    /// Returns the configuration with the lowest `cost` among those that pass, or else among those that may.
-    pub fn winner(&self, cost: &MetricDef) -> Option<&Entry<'a>> {
-        cheapest(&self.entries, cost).filter(|one| one.is_always_met)
-    }
-}
-
-impl<'a> Entry<'a> {
-    fn all(sweep: &'a str, series: &Series<'a>, advice: Option<&Advice>) -> Vec<Entry<'a>> {
-        let best = advice.and_then(|advice| advice.best(Metric::MsgsPerOp));
-        let entry = |point: Point| {
-            let runs: Vec<_> = series.at(point.x).collect();
-            let is_own = |one: &&Assessed| one.series == series.name && one.x == point.x;
-            let is_met =
-                |run: &&RunRecord| run.is_ok() && advice.is_none_or(|one| one.limits.are_met_by(run));
-            Entry {
-                sweep,
-                name: format!("{} at {}", series.subject, point.label),
-                verdict: advice.and_then(|advice| advice.assessed.iter().find(is_own)).map(|one| one.verdict),
-                is_recommended: best.as_ref().is_some_and(is_own),
-                is_always_met: runs.iter().all(is_met),
-                runs,
-            }
-        };
-        series.by_x().into_iter().map(entry).collect()
-    }
-
-    /// Returns the median of `metric` over the runs.
-    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
-        metric.spread(self.runs.iter().copied()).map(|spread| spread.median)
-    }
-
-    /// Returns a key that is lower for configurations that are more certain to pass.
-    fn tier(&self) -> (Option<Verdict>, bool) {
-        (self.verdict, !self.is_always_met)
-    }
-}
-
-/// Finds the lowest `cost` within the best tier that has measured it.
-fn cheapest<'e, 'a>(entries: &'e [Entry<'a>], cost: &MetricDef) -> Option<&'e Entry<'a>> {
-    let measured = entries.iter().filter_map(|one| Some((one, one.median(cost)?)));
-    measured.min_by(|a, b| a.0.tier().cmp(&b.0.tier()).then(a.1.total_cmp(&b.1))).map(|(one, _)| one)
 }
 
 #[cfg(test)]
@@ -213,17 +114,28 @@ mod tests {
     use bench_test::options::value::Value;
 
     use super::*;
-    use crate::analysis::conclusions::Choice;
+    use crate::analysis::MetricDef;
+    use crate::analysis::conclusions::ranking::COSTS;
+    use crate::analysis::runs::Purpose;
     use crate::examples::{example, of_program, with_bytes, with_max, with_nodes};
+    use crate::record::RunRecord;
     use crate::spec::Limits;
+    use bench_harness::settings::Topology;
 
-    fn parts<'a>(a: &'a [RunRecord], b: &'a [RunRecord]) -> [Part<'a>; 2] {
-        [("a", a), ("b", b)].map(|(label, records)| Part { label, records, axis: None })
+    fn sweeps(a: &[RunRecord], b: &[RunRecord]) -> [SweepRuns; 2] {
+        [a, b].map(SweepRuns::from_rows)
+    }
+
+    fn parts([a, b]: &[SweepRuns; 2]) -> [Part<'_>; 2] {
+        [("a", a), ("b", b)].map(|(label, runs)| Part { label, runs, axis: None })
     }
 
     fn axes(combined: &Combined<'_>) -> Vec<String> {
-        let series = combined.conclusions().series().iter();
-        series.map(|one| format!("{} by {}", one.name, one.axis.name())).collect()
+        let series = combined
+            .sweeps()
+            .iter()
+            .flat_map(|(label, series)| series.iter().map(move |series| (label, series)));
+        series.map(|(label, series)| format!("{} ({label}) by {}", series.name, series.axis.name())).collect()
     }
 
     fn best(combined: &Combined<'_>) -> Vec<String> {
@@ -242,7 +154,8 @@ mod tests {
             })
         };
         let (a, b) = ([example(50, 1)], [with_period(100, 0.2), with_period(200, 0.1)]);
-        let combined = Combined::new(&parts(&a, &b), View::new(&[]));
+        let sweeps = sweeps(&a, &b);
+        let combined = Combined::new(&parts(&sweeps), View::new(&[]));
         assert_eq!(axes(&combined), ["hub (a) by batch_timeout", "gossip (b) by period"]);
         assert_eq!(best(&combined), ["a: hub at 50 ms", "b: gossip at period 200 ms"]);
         assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "b");
@@ -254,7 +167,8 @@ mod tests {
             with_bytes(timeout, 1, bytes).with(|record| record.metrics_mut().msgs_per_op = Some(msgs))
         };
         let (a, b) = ([run(50, 3.0, 800.0), run(400, 1.0, 900.0)], [run(50, 2.0, 100.0)]);
-        let combined = Combined::new(&parts(&a, &b), View::new(&[]));
+        let sweeps = sweeps(&a, &b);
+        let combined = Combined::new(&parts(&sweeps), View::new(&[]));
         assert_eq!(best(&combined), ["a: hub at 400 ms", "a: hub at 50 ms", "b: hub at 50 ms"]);
         let ranking = combined.rankings().remove(0);
         let winners: Vec<_> = COSTS.iter().map(|cost| ranking.winner(cost).unwrap().sweep).collect();
@@ -265,7 +179,8 @@ mod tests {
     fn a_stored_axis_serves_all_sweeps_that_have_it() {
         let a = [with_nodes(5, 50, 1), with_nodes(9, 50, 1)];
         let (b, axis) = (a.clone(), Parameter::named("node_count").unwrap());
-        let mut parts = parts(&a, &b);
+        let sweeps = sweeps(&a, &b);
+        let mut parts = parts(&sweeps);
         parts[1].axis = Some(&axis);
         let combined = Combined::new(&parts, View::new(&[]));
         assert_eq!(axes(&combined), ["hub (a) by node_count", "hub (b) by node_count"]);
@@ -284,9 +199,28 @@ mod tests {
         };
         let (a, b) = (sweep(2000), sweep(600));
         let limits = [Limits { max: Some(Duration::from_secs(1)), ..Limits::default() }];
-        let combined = Combined::new(&parts(&a, &b), View::new(&limits));
+        let sweeps = sweeps(&a, &b);
+        let combined = Combined::new(&parts(&sweeps), View::new(&limits));
         assert_eq!(best(&combined), ["a: hub at 50 ms", "b: hub at 400 ms"]);
-        let (_, decision) = combined.conclusions().decisions().next().unwrap();
-        assert!(matches!(decision.choice(), Choice::Best(best) if best.assessed.series == "hub (b)"));
+        assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "b");
+    }
+
+    #[test]
+    fn a_sweep_competes_with_its_answer_whatever_its_topology() {
+        let mut a = SweepRuns::from_rows(&with_messages(100, 9.0));
+        a.add(Purpose::Search, with_messages(300, 1.0));
+        let mut on_a_tree = with_messages(200, 3.0);
+        on_a_tree.iter_mut().for_each(|record| record.run.settings.topology = Topology::Tree4);
+        let sweeps = [a, SweepRuns::from_rows(&on_a_tree)];
+        let combined = Combined::new(&parts(&sweeps), View::new(&Limits::CHALLENGES[1..]));
+        assert_eq!(best(&combined), ["a: hub at 300 ms, grid", "b: hub at 200 ms, tree4"]);
+        assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "a");
+    }
+
+    fn with_messages(timeout: u64, msgs_per_op: f64) -> Vec<RunRecord> {
+        let records = (1..=3).map(|repetition| example(timeout, repetition));
+        records
+            .map(|record| record.with(|record| record.metrics_mut().msgs_per_op = Some(msgs_per_op)))
+            .collect()
     }
 }

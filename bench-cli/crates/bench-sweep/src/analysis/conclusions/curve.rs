@@ -1,22 +1,23 @@
 //! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
 
-use std::collections::HashMap;
-
-use super::FollowUp;
-use crate::analysis::advice::{Verdict, assess};
+use super::scenario::Verdicts;
+use super::{Candidate, Decision};
+use crate::analysis::advice::Verdict;
 use crate::analysis::fit::Fits;
+use crate::analysis::passing::Judgement;
+use crate::analysis::runs::{Failure, FailureKind, Purpose};
 use crate::analysis::series::Point;
-use crate::analysis::{Fit, FitError, FitRange, Series, breakdown};
+use crate::analysis::{Fit, FitError, FitRange, MetricDef, Series, SweepRuns, breakdown};
 use crate::record::{Quantile, RunRecord};
-use crate::spec::{Limits, Parameter};
+use crate::spec::Parameter;
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {
     series: Series<'a>,
+    /// By ascending x, including the configurations that followed the grid.
     rows: Vec<Row<'a>>,
     fits: Fits,
     further: Vec<&'a RunRecord>,
-    own: Option<&'a RunRecord>,
 }
 
 /// One configuration of a curve.
@@ -24,76 +25,125 @@ pub struct Curve<'a> {
 #[non_exhaustive]
 pub struct Row<'a> {
     pub point: Point,
+    /// Its runs in the grid, or else those that followed the grid.
     pub runs: Vec<&'a RunRecord>,
+    /// Whether the grid has the configuration.
+    pub is_listed: bool,
+    pub is_as_written: bool,
+    /// The number of its failed attempts that are not among `runs`.
+    pub other_failures: usize,
     /// The verdict of its scenario on each of the limits.
-    pub verdicts: Vec<Verdict>,
+    pub verdicts: Vec<RowVerdict>,
 }
 
-impl Row<'_> {
-    pub(super) fn set_verdicts(&mut self, limits: usize, all: &HashMap<*const RunRecord, Vec<Verdict>>) {
-        let own = all.get(&std::ptr::from_ref(self.runs[0]));
-        self.verdicts = own.cloned().unwrap_or_else(|| vec![Verdict::Unclear; limits]);
+/// How a configuration stands within one set of limits.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RowVerdict {
+    pub judgement: Judgement,
+    /// The metrics in which any run reached its limit, in the order of a table's columns.
+    pub missed: Vec<&'static MetricDef>,
+    pub is_recommended: bool,
+}
+
+impl RowVerdict {
+    const UNKNOWN: RowVerdict =
+        RowVerdict { judgement: Judgement::NoEvidence, missed: Vec::new(), is_recommended: false };
+
+    pub(super) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+        let missed = decision.limits().goal().missed_by(&candidate.runs);
+        RowVerdict {
+            judgement: candidate.judgement,
+            missed: MetricDef::ALL.iter().copied().filter(|metric| missed.contains(metric)).collect(),
+            is_recommended: decision.recommendation().is_some_and(|answer| answer.best.is(candidate)),
+        }
+    }
+
+    pub fn verdict(&self) -> Verdict {
+        self.judgement.verdict()
+    }
+}
+
+impl<'a> Row<'a> {
+    fn new(point: Point, series: &Series<'a>, is_listed: bool, sweep: &SweepRuns) -> Row<'a> {
+        let runs: Vec<&RunRecord> = series.at(point.x).collect();
+        let is_as_written = sweep.is_as_written(&runs[0].run);
+        Row { point, runs, is_listed, is_as_written, other_failures: 0, verdicts: Vec::new() }
+    }
+
+    /// Returns whether the configuration is the answer within any of the limits.
+    pub fn is_recommended(&self) -> bool {
+        self.verdicts.iter().any(|verdict| verdict.is_recommended)
+    }
+
+    fn lacks(&self, failure: &Failure<'_>) -> bool {
+        let failed = failure.attempt.record;
+        failed.run.configuration() == self.runs[0].run.configuration()
+            && !self.runs.iter().any(|run| std::ptr::eq(*run, failed))
     }
 }
 
 impl<'a> Curve<'a> {
-    /// Fits each quantile of `series` to its runs within `range`.
-    pub(super) fn new(series: Series<'a>, range: FitRange) -> Curve<'a> {
-        let row = |point: Point| Row { runs: series.at(point.x).collect(), point, verdicts: Vec::new() };
-        Curve {
-            further: Vec::new(),
-            own: None,
-            rows: series.by_x().into_iter().map(row).collect(),
-            fits: Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile))),
-            series,
+    /// Fits each quantile of `series`, which has the runs of the grid, to those within `range`.
+    pub(super) fn new(series: Series<'a>, sweep: &'a SweepRuns, range: FitRange) -> Curve<'a> {
+        let mut further = sweep.further();
+        further.retain(|record| extends(&series, record));
+        let mut rows: Vec<Row<'a>> =
+            series.by_x().into_iter().map(|point| Row::new(point, &series, true, sweep)).collect();
+        let unlisted = Series { records: Vec::new(), ..series.clone() }.with_runs(&further);
+        for point in unlisted.by_x() {
+            if series.at(point.x).next().is_none() {
+                rows.push(Row::new(point, &unlisted, false, sweep));
+            }
+        }
+        rows.sort_by(|a, b| a.point.x.total_cmp(&b.point.x));
+        let fits = Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile)));
+        Curve { series, rows, fits, further }
+    }
+
+    /// Gives each row its verdicts on that many `limits`, and counts the failures that its runs do not show.
+    pub(super) fn judge_rows(&mut self, verdicts: &Verdicts, failures: &[Failure<'a>], limits: usize) {
+        let hidden: Vec<&Failure<'a>> = failures
+            .iter()
+            .filter(|failure| failure.kind != FailureKind::NoResult)
+            .filter(|failure| !failure.attempt.is_row() && failure.attempt.purpose != Purpose::Partitions)
+            .collect();
+        for row in &mut self.rows {
+            let known = verdicts.get(&std::ptr::from_ref(row.runs[0]));
+            row.verdicts = known.cloned().unwrap_or_else(|| vec![RowVerdict::UNKNOWN; limits]);
+            row.other_failures = hidden.iter().filter(|failure| row.lacks(failure)).count();
         }
     }
 
-    /// Keeps those of the further runs that differ from this series only along its axis.
-    pub(super) fn follow(&mut self, FollowUp { further, own, .. }: &'a FollowUp) {
-        let Series { records, axis, .. } = &self.series;
-        let is_own = |other: &&RunRecord| {
-            records
-                .first()
-                .is_some_and(|own| Parameter::varying([&own.run, &other.run]).iter().all(|one| one == axis))
-        };
-        self.further = further.iter().filter(is_own).collect();
-        self.own = records.iter().chain(&self.further).copied().find(|record| record.run.has_values(own));
+    /// Returns whether `series`, of a scenario, has this curve's axis and runs.
+    pub(super) fn belongs_to(&self, series: &Series<'_>) -> bool {
+        let first = self.series.records[0];
+        self.series.axis == series.axis
+            && series.x(first).is_some_and(|x| series.at(x).any(|record| std::ptr::eq(record, first)))
     }
 
     /// Returns a run of the source as it is written, if this curve has one.
-    pub fn own(&self) -> Option<&'a RunRecord> {
-        self.own
+    pub fn as_written(&self) -> Option<&'a RunRecord> {
+        self.rows.iter().find(|row| row.is_as_written).map(|row| row.runs[0])
     }
 
-    /// Returns the verdict on the limits with this index at each x, including those that followed the grid.
-    pub fn verdicts(&self, index: usize, limits: &Limits) -> Vec<(f64, Verdict)> {
-        let mut all: Vec<_> = self.rows.iter().map(|row| (row.point.x, row.verdicts[index])).collect();
-        let further = Series { records: Vec::new(), ..self.series.clone() }.with_runs(&self.further);
-        for one in assess(&further, limits) {
-            if self.rows.iter().all(|row| row.point.x != one.x) {
-                all.push((one.x, one.verdict));
-            }
-        }
-        all
-    }
-
-    /// Returns the runs that followed the grid. They are in no row and no fit.
+    /// Returns the runs that followed the grid. They are in no fit.
     pub fn further(&self) -> &[&'a RunRecord] {
         &self.further
     }
 
+    /// Returns the runs of the grid.
     pub fn series(&self) -> &Series<'a> {
         &self.series
     }
 
-    /// Returns the configurations, by ascending x.
+    /// Returns every configuration that was measured, by ascending x.
     pub fn rows(&self) -> &[Row<'a>] {
         &self.rows
     }
 
-    pub(super) fn rows_mut(&mut self) -> &mut [Row<'a>] {
-        &mut self.rows
+    /// Iterates over the rows that tables show: the grid's, the recommended ones, and the source as it is written.
+    pub fn table_rows(&self) -> impl Iterator<Item = &Row<'a>> {
+        self.rows.iter().filter(|row| row.is_listed || row.is_as_written || row.is_recommended())
     }
 
     pub fn fits(&self) -> &Fits {
@@ -118,4 +168,12 @@ impl<'a> Curve<'a> {
     pub fn explanation(&self) -> Option<String> {
         breakdown::explain(&self.series, self.fit(Quantile::P50).ok())
     }
+}
+
+/// Returns whether `record` differs from the runs of `series` only along its axis.
+fn extends(series: &Series<'_>, record: &RunRecord) -> bool {
+    series.records.first().is_some_and(|first| {
+        let varying = Parameter::varying([&first.run, &record.run]);
+        first.run.engine == record.run.engine && varying.iter().all(|parameter| *parameter == series.axis)
+    })
 }

@@ -3,32 +3,19 @@
 use bench_harness::settings::Settings;
 
 use super::curve::Curve;
-use super::{FollowUp, Recommendation, Remedy};
+use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
+use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
-use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series};
+use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
 use crate::record::{MaybeMissing as _, RunRecord};
-use crate::spec::{Limits, Parameter, RunSpec};
+use crate::spec::{Limits, Parameter};
 use crate::stats::median::Spread;
 
 /// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
 /// have about 1950.
 pub const OPERATIONS_ON_A_MAC: u64 = 1654;
-
-/// A configuration with its verdict.
-#[derive(Clone, Debug)]
-pub struct Candidate<'a> {
-    pub assessed: Assessed,
-    pub runs: Vec<&'a RunRecord>,
-}
-
-impl Candidate<'_> {
-    /// Returns the median of `metric`, as tables show it.
-    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
-        Some(metric.spread(self.runs.iter().copied())?.median)
-    }
-}
 
 /// The answer to "which configuration should I use?".
 #[derive(Clone, Copy, Debug)]
@@ -48,16 +35,29 @@ pub enum Choice<'d, 'a> {
 pub enum Obstacle {
     /// A limited metric was not measured.
     Missing(&'static MetricDef),
+    /// One of its runs failed, and passed when it was repeated.
+    Flaky,
     /// It has fewer than two runs that count.
     TooFewRuns,
     /// Its prediction interval includes a limit.
     TooClose,
 }
 
+/// The runs of one scenario, and what is known about their sweep.
+pub(super) struct Evidence<'e, 'a> {
+    /// They include the runs that followed the grid.
+    pub series: &'e [Series<'a>],
+    /// The settings that tell the scenario from the others.
+    pub labels: &'e [String],
+    pub curves: &'e [Curve<'a>],
+    pub sweep: &'a SweepRuns,
+    pub failures: &'e [Failure<'a>],
+}
+
 #[derive(Clone, Debug)]
 pub struct Decision<'a> {
     title: String,
-    others: String,
+    other_settings: String,
     advice: Advice,
     /// In the order of the advice's `assessed`. The next two fields are indices.
     candidates: Vec<Candidate<'a>>,
@@ -66,74 +66,53 @@ pub struct Decision<'a> {
     is_indifferent: bool,
     crossing: Option<(String, Crossing)>,
     pub(super) recommendation: Option<Recommendation<'a>>,
+    rejections: Vec<Rejection<'a>>,
     remedy: Option<Remedy<'a>>,
 }
 
 impl<'a> Decision<'a> {
-    /// Decides among `series`, whose settings have `labels`. Takes their fitted lines from `curves`.
-    pub(super) fn new(
-        limits: Limits,
-        series: &[Series<'a>],
-        labels: &[String],
-        curves: &[Curve<'a>],
-    ) -> Decision<'a> {
-        let settings = || series.iter().flat_map(|one| &one.records).map(|record| record.settings());
-        let (differences, limits) = (limits.differences(settings()), limits.at(settings()));
-        let others: Vec<&str> =
-            labels.iter().filter(|label| !differences.contains(label)).map(String::as_str).collect();
-        let others = others.join(", ");
-        let title = match (others.is_empty(), differences.is_empty()) {
-            (true, _) => limits.short(),
-            (false, true) => format!("{} with {others}", limits.short()),
-            (false, false) => format!("{}, {others}", limits.short()),
-        };
-        let advice = Advice::on(series, limits);
-        let mut assessed = advice.assessed.iter().cloned();
-        let of_series = |one: &Series<'a>| -> Vec<Candidate<'a>> {
-            let own = assessed.by_ref().take(one.by_x().len());
-            own.map(|assessed| Candidate { runs: one.at(assessed.x).collect(), assessed }).collect()
-        };
-        let candidates: Vec<_> = series.iter().map(of_series).collect();
-        let remedies: Option<Vec<_>> =
-            candidates.iter().map(|own| Remedy::new(own, &limits.goal())).collect();
-        let remedies = remedies.filter(|_| series.iter().all(|one| one.axis == Parameter::BatchTimeout));
-        let index = |one: &Assessed| advice.assessed.iter().position(|other| std::ptr::eq(one, other));
+    pub(super) fn new(limits: Limits, evidence: &Evidence<'_, 'a>) -> Decision<'a> {
+        let Evidence { series, labels, curves, sweep, failures } = *evidence;
+        let settings = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
+        let (title, other_settings) = title(limits, settings.clone().collect(), labels);
+        let limits = limits.at(settings);
+        let by_series: Vec<Vec<Candidate<'a>>> =
+            series.iter().map(|series| Candidate::all(series, &limits, sweep, failures)).collect();
+        let candidates = by_series.concat();
+        let assessed = candidates.iter().map(|candidate| candidate.assessed.clone()).collect();
+        let advice = Advice::from_assessed(series, limits, assessed);
         let best = advice.best(Metric::MsgsPerOp);
-        let fitted = series.iter().filter_map(|one| {
-            let is_own = |curve: &&Curve<'_>| {
-                curve.series().axis == one.axis && std::ptr::eq(curve.series().records[0], one.records[0])
-            };
-            Some((one, curves.iter().find(is_own)?.fits()))
-        });
-        Decision {
+        let mut decision = Decision {
             title,
-            others,
-            candidates: candidates.concat(),
+            other_settings,
+            best: index_of(&advice, best),
+            contender: index_of(&advice, advice.contender(series, Metric::MsgsPerOp)),
+            is_indifferent: best
+                .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
+            crossing: crossing(series, curves, &advice),
+            remedy: remedy(series, &by_series, &limits),
             recommendation: None,
-            remedy: remedies.into_iter().flatten().min_by_key(|remedy| remedy.shortfall),
-            best: best.and_then(index),
-            contender: advice.contender(series, Metric::MsgsPerOp).and_then(index),
-            is_indifferent: best.is_some_and(|best| ignores_timeout(series, &best.series)),
-            crossing: Crossing::of(fitted, &advice).map(|(name, crossing)| (name.to_owned(), crossing)),
+            rejections: Vec::new(),
+            candidates,
             advice,
+        };
+        decision.recommendation = Recommendation::new(&decision, sweep);
+        let recommended = decision.recommendation().map(|recommendation| &recommendation.best);
+        decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
+        if decision.is_settled() {
+            decision.advice.next.clear();
         }
+        decision
     }
 
-    /// Makes the recommendation. `extended` are the scenario's series with its further runs, if it has any.
-    pub(super) fn recommend(&mut self, extended: Option<&[Series<'a>]>, follow_up: &'a FollowUp) {
-        let all = extended.map(|series| Decision::new(*self.limits(), series, &[], &[]));
-        self.recommendation = Recommendation::new(self, all.as_ref().unwrap_or(self), follow_up);
-        if let Some(all) = all {
-            (self.remedy, self.advice.next) = (all.remedy, all.advice.next);
-        }
-        if self.is_settled() {
-            self.advice.next.clear();
-        }
-    }
-
-    /// Returns the configuration to use. Unlike [`Decision::choice`], it considers the runs that followed the grid.
+    /// Returns the configuration to use.
     pub fn recommendation(&self) -> Option<&Recommendation<'a>> {
         self.recommendation.as_ref()
+    }
+
+    /// Returns the better configurations that fresh runs did not confirm.
+    pub fn rejections(&self) -> &[Rejection<'a>] {
+        &self.rejections
     }
 
     /// Returns what must change, if every configuration misses a limit. It is that of the most promising series.
@@ -145,12 +124,6 @@ impl<'a> Decision<'a> {
     pub fn is_settled(&self) -> bool {
         self.recommendation().is_some_and(|best| best.confirmation.is_some())
             || self.remedy().is_some_and(Remedy::rules_out_all_timeouts)
-    }
-
-    /// Finds the candidate with the configuration of `run`.
-    pub fn candidate(&self, run: &RunSpec) -> Option<&Candidate<'a>> {
-        let id = run.configuration();
-        self.candidates.iter().find(|one| one.runs[0].run.configuration() == id)
     }
 
     /// Names the limits and the scenario, as in `3d with 5 nodes`.
@@ -165,7 +138,7 @@ impl<'a> Decision<'a> {
 
     /// Lists the scenario's settings that the name of the limits leaves out.
     pub fn other_settings(&self) -> &str {
-        &self.others
+        &self.other_settings
     }
 
     pub fn advice(&self) -> &Advice {
@@ -177,21 +150,17 @@ impl<'a> Decision<'a> {
         &self.candidates
     }
 
+    /// Returns what the verdicts alone suggest. [`Decision::recommendation`] also prefers what is confirmed or written.
     pub fn choice(&self) -> Choice<'_, 'a> {
-        if let Some(best) = self.best {
-            return if self.is_indifferent {
-                Choice::Indifferent
-            } else {
-                Choice::Best(&self.candidates[best])
-            };
+        match self.best {
+            Some(_) if self.is_indifferent => Choice::Indifferent,
+            Some(best) => Choice::Best(&self.candidates[best]),
+            None => {
+                let undecided =
+                    self.candidates.iter().filter(|candidate| candidate.assessed.verdict == Verdict::Unclear);
+                undecided.min_by(|a, b| a.cmp_cost_within_limits(b)).map_or(Choice::None, Choice::Undecided)
+            }
         }
-        let rank = |one: &Candidate<'_>| {
-            let messages = MetricDef::MSGS_PER_OP.spread(one.runs.iter().copied());
-            (!self.is_always_met_by(one), messages.map_or(f64::INFINITY, |messages| messages.median))
-        };
-        let open = self.candidates.iter().filter(|one| one.assessed.verdict == Verdict::Unclear);
-        let first = open.min_by(|a, b| rank(a).partial_cmp(&rank(b)).unwrap_or(std::cmp::Ordering::Equal));
-        first.map_or(Choice::None, Choice::Undecided)
     }
 
     /// Returns whether some configuration passes.
@@ -201,41 +170,49 @@ impl<'a> Decision<'a> {
 
     /// Returns an undecided configuration that needs fewer messages than the best.
     pub fn contender(&self) -> Option<&Candidate<'a>> {
-        self.contender
-            .filter(|_| !self.is_indifferent && !self.is_settled())
-            .map(|index| &self.candidates[index])
+        if self.is_indifferent || self.is_settled() {
+            return None;
+        }
+        let contender = &self.candidates[self.contender?];
+        let is_recommended = self.recommendation().is_some_and(|answer| answer.best.is(contender));
+        (!is_recommended).then_some(contender)
+    }
+
+    /// Returns a passing configuration with fewer messages than the confirmed one, which the search did not check
+    /// because it leaves no room for another machine or engine.
+    pub fn too_tight(&self) -> Option<&Candidate<'a>> {
+        let recommended = &self.recommendation()?.best;
+        let cheapest = &self.candidates[self.best?];
+        let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);
+        let is_explained = self.rejections.iter().any(|rejection| rejection.candidate.is(cheapest));
+        (recommended.confirmation.is_some() && is_cheaper && !is_explained).then_some(cheapest)
     }
 
     /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
     pub fn leaner(&self) -> Option<&Candidate<'a>> {
         const MIN_FACTOR: f64 = 2.0;
-        let best = &self.recommendation()?.best;
-        let passing = self.candidates.iter().filter(|one| one.assessed.verdict == Verdict::Pass);
-        let with_bytes = passing.filter_map(|one| Some((one, one.median(MetricDef::BYTES_PER_OP)?)));
+        let recommended_bytes = self.recommendation()?.best.median(MetricDef::BYTES_PER_OP)?;
+        let passing = self.candidates.iter().filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
+        let with_bytes =
+            passing.filter_map(|candidate| Some((candidate, candidate.median(MetricDef::BYTES_PER_OP)?)));
         let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
-        let most = best.median(MetricDef::BYTES_PER_OP)?;
-        (most > bytes && most >= MIN_FACTOR * bytes).then_some(leanest)
+        (recommended_bytes > bytes && recommended_bytes >= MIN_FACTOR * bytes).then_some(leanest)
     }
 
     /// Returns the msgs/op of the best configuration if it sent as many messages for only [`OPERATIONS_ON_A_MAC`], as
     /// a node that sends on a timer does. Returns `None` unless that misses the limit.
     pub fn miss_on_a_mac(&self) -> Option<f64> {
-        let best = &self.recommendation()?.best;
-        let on_a_mac = |run: &&RunRecord| {
-            let is_as_published = Conditions::of(run.settings()) == Conditions::Challenge
-                && run.settings().time_limit == Settings::default().time_limit;
-            let operations = run.metrics()?.operations.known().filter(|_| is_as_published)?;
-            Some(MetricDef::MSGS_PER_OP.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
-        };
-        let msgs_per_op = Spread::of(best.runs.iter().filter_map(on_a_mac))?.median;
+        let runs = self.recommendation()?.best.shown_runs();
+        let msgs_per_op = Spread::of(runs.iter().copied().filter_map(msgs_per_op_on_a_mac))?.median;
         (msgs_per_op >= self.limits().msgs_per_op?).then_some(msgs_per_op)
     }
 
     /// Returns whether the best configuration has the highest of several x of its series.
     pub fn is_at_edge(&self) -> bool {
         let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else { return false };
-        let own = || self.advice.assessed.iter().filter(|one| one.series == best.series);
-        own().count() > 1 && own().all(|one| one.x <= best.x)
+        let series: Vec<&Assessed> =
+            self.advice.assessed.iter().filter(|assessed| assessed.series == best.series).collect();
+        series.len() > 1 && series.iter().all(|assessed| assessed.x <= best.x)
     }
 
     /// Returns the batch timeout at which a series reaches its first limit, and its name. That is the series of the best
@@ -244,20 +221,85 @@ impl<'a> Decision<'a> {
         self.crossing.as_ref().map(|(name, crossing)| (name.as_str(), *crossing))
     }
 
-    /// Returns whether every run of `candidate` is within the limits. Unlike a verdict, this needs no repetitions.
-    pub fn is_always_met_by(&self, candidate: &Candidate<'_>) -> bool {
-        candidate.runs.iter().all(|run| self.limits().are_met_by(run))
-    }
-
     /// Says why `candidate` is undecided.
-    pub fn obstacle(&self, Candidate { runs, .. }: &Candidate<'_>) -> Obstacle {
-        let is_missing = |metric: &&MetricDef| runs.iter().any(|run| run.is_ok() && metric.of(run).is_none());
-        match self.limits().goal().bounds.into_iter().map(|(metric, _)| metric).find(is_missing) {
-            Some(metric) => Obstacle::Missing(metric),
-            None if runs.len() < 2 || !runs.iter().all(|run| run.is_result() && is_evidence(run)) => {
-                Obstacle::TooFewRuns
+    pub fn obstacle(&self, candidate: &Candidate<'_>) -> Obstacle {
+        let runs = &candidate.runs;
+        for (metric, _) in self.limits().goal().bounds {
+            if runs.iter().any(|run| run.is_ok() && metric.of(run).is_none()) {
+                return Obstacle::Missing(metric);
             }
-            None => Obstacle::TooClose,
+        }
+        if candidate.is_flaky {
+            Obstacle::Flaky
+        } else if runs.len() < 2 || !runs.iter().all(|run| is_evidence(run)) {
+            Obstacle::TooFewRuns
+        } else {
+            Obstacle::TooClose
         }
     }
+}
+
+/// Names the limits with the scenario's `labels`. Also returns those labels that the name of the limits leaves out.
+pub(super) fn title(limits: Limits, settings: Vec<&Settings>, labels: &[String]) -> (String, String) {
+    let differences = limits.differences(settings.iter().copied());
+    let name = limits.at(settings).short();
+    let others: Vec<&str> =
+        labels.iter().filter(|label| !differences.contains(label)).map(String::as_str).collect();
+    let others = others.join(", ");
+    let title = if others.is_empty() {
+        name
+    } else if differences.is_empty() {
+        format!("{name} with {others}")
+    } else {
+        format!("{name}, {others}")
+    };
+    (title, others)
+}
+
+fn index_of(advice: &Advice, wanted: Option<&Assessed>) -> Option<usize> {
+    let wanted = wanted?;
+    advice.assessed.iter().position(|assessed| std::ptr::eq(assessed, wanted))
+}
+
+/// Returns `series` with only their runs in the grid.
+fn listed<'a>(series: &[Series<'a>], candidates: &[Vec<Candidate<'a>>]) -> Vec<Series<'a>> {
+    let mut listed = Vec::new();
+    for (series, candidates) in series.iter().zip(candidates) {
+        let records = candidates.iter().flat_map(|candidate| candidate.listed.iter().copied()).collect();
+        listed.push(Series { records, ..series.clone() });
+    }
+    listed.retain(|series| !series.records.is_empty());
+    listed
+}
+
+fn crossing(series: &[Series<'_>], curves: &[Curve<'_>], advice: &Advice) -> Option<(String, Crossing)> {
+    let fitted = series.iter().filter_map(|series| {
+        let curve = curves.iter().find(|curve| curve.belongs_to(series))?;
+        Some((series, curve.fits()))
+    });
+    Crossing::of(fitted, advice).map(|(name, crossing)| (name.to_owned(), crossing))
+}
+
+/// Returns the mildest remedy, if every series needs one.
+fn remedy<'a>(
+    series: &[Series<'a>],
+    candidates: &[Vec<Candidate<'a>>],
+    limits: &Limits,
+) -> Option<Remedy<'a>> {
+    if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
+        return None;
+    }
+    let remedies: Option<Vec<Remedy<'a>>> =
+        candidates.iter().map(|candidates| Remedy::new(candidates, &limits.goal())).collect();
+    remedies?.into_iter().min_by_key(|remedy| remedy.shortfall)
+}
+
+fn msgs_per_op_on_a_mac(run: &RunRecord) -> Option<f64> {
+    let is_as_published = Conditions::of(run.settings()) == Conditions::Challenge
+        && run.settings().time_limit == Settings::default().time_limit;
+    if !is_as_published {
+        return None;
+    }
+    let operations = run.metrics()?.operations.known()?;
+    Some(MetricDef::MSGS_PER_OP.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
 }

@@ -1,19 +1,22 @@
-//! Draws the conclusions from the rows of a sweep: fits, verdicts and recommendations.
+//! Draws the conclusions from the runs of a sweep: fits, verdicts and recommendations.
 //!
-//! Reports of one sweep format them. `compare` and the frontier of published nodes compute their own.
+//! Reports, gates and rankings read them. Only tests of significance and the frontier compute more.
 //!
 //! ```text
-//! rows + View ─► conclude ─► Conclusions ─┬─ a Scenario for each combination of settings ─► a Decision for each limit
-//!                                         ├─ a Curve for each series: its rows, fitted lines and explanation
-//!                                         └─ warnings
+//! SweepRuns + View ─► conclude ─► Conclusions ─┬─ a Scenario for each combination of settings ─► a Decision for each limit
+//!                                              ├─ a Curve for each series: its rows, fitted lines and explanation
+//!                                              └─ failures and warnings
 //! ```
 //!
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
+mod candidate;
 pub mod combined;
 mod curve;
 mod decision;
+pub mod ranking;
 mod recommendation;
+mod rejection;
 mod remedy;
 mod scenario;
 #[cfg(test)]
@@ -22,21 +25,24 @@ mod tests;
 use std::cell::OnceCell;
 use std::sync::LazyLock;
 
-pub use self::curve::{Curve, Row};
-pub use self::decision::{Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
-pub use self::recommendation::{Confirmation, FollowUp, Partitioned, Recommendation};
-pub(crate) use self::recommendation::{MIN_GAIN, with_partitions};
+pub use self::candidate::Candidate;
+pub use self::curve::{Curve, Row, RowVerdict};
+pub use self::decision::{Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions, with_partitions};
+pub use self::recommendation::{MissingCheck, Partitioned, Recommendation};
+pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
 pub use self::scenario::Scenario;
 use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
-use super::{Conditions, FitRange, Series, Warning};
+use super::runs::Failure;
+use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::record::RunRecord;
 use crate::spec::names::plain_name;
-use crate::spec::{Limits, Names, Parameter};
+use crate::spec::{Limits, Parameter};
 
-/// What the user asks of the rows.
+/// What the user asks of the runs.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
     /// The horizontal axis of tables, fits and plots. `None` selects the default.
@@ -55,28 +61,27 @@ impl<'a> View<'a> {
 /// Everything that is said about a sweep.
 #[derive(Clone, Debug)]
 pub struct Conclusions<'a> {
-    records: &'a [RunRecord],
+    runs: &'a SweepRuns,
     limits: Vec<Limits>,
     series: Vec<Series<'a>>,
     by_default_axis: Vec<Series<'a>>,
     on_words: Option<Vec<Series<'a>>>,
     curves: Vec<Curve<'a>>,
     scenarios: Vec<Scenario<'a>>,
+    failures: Vec<Failure<'a>>,
     warnings: Vec<Warning>,
-    fit_range: FitRange,
-    follow_up: &'a FollowUp,
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
 }
 
-/// Draws the conclusions from `records`, wherever these come from.
-pub fn conclude<'a>(records: &'a [RunRecord], View { axis, fit_range, limits }: View<'_>) -> Conclusions<'a> {
+/// Draws the conclusions from `runs`, wherever these come from.
+pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
+    let grid = runs.grid();
     Conclusions {
-        records,
-        by_default_axis: Series::group(records),
-        on_words: axis.and_then(|axis| Series::group_on_words(axis, records)),
-        ..Conclusions::from_series(Series::group_on(axis, records), fit_range, limits)
+        by_default_axis: Series::group(grid),
+        on_words: view.axis.and_then(|axis| Series::group_on_words(axis, grid)),
+        ..Conclusions::new(runs, Series::group_on(view.axis, grid), view)
     }
 }
 
@@ -88,84 +93,54 @@ pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
 }
 
 impl<'a> Conclusions<'a> {
-    /// Concludes from runs that are already grouped, as released functions get them. [`Conclusions::records`] is empty.
-    pub fn from_series(series: Vec<Series<'a>>, range: FitRange, limits: &[Limits]) -> Conclusions<'a> {
-        Conclusions::grouped(series, range, limits, scenario::by_subject)
+    /// Concludes from rows that are already grouped, as released functions get them. [`Conclusions::records`] is empty.
+    pub fn from_series(series: Vec<Series<'a>>, fit_range: FitRange, limits: &[Limits]) -> Conclusions<'a> {
+        static NO_OTHER_RUNS: LazyLock<SweepRuns> = LazyLock::new(SweepRuns::default);
+        Conclusions::new(&NO_OTHER_RUNS, series, View { axis: None, fit_range, limits })
     }
 
-    /// Like [`Conclusions::from_series`]. `group` divides the runs of one scenario into series.
-    fn grouped(
-        series: Vec<Series<'a>>,
-        range: FitRange,
-        limits: &[Limits],
-        group: impl Fn(&Names, Vec<&'a RunRecord>) -> Vec<Series<'a>>,
-    ) -> Conclusions<'a> {
-        static NOTHING: LazyLock<FollowUp> = LazyLock::new(FollowUp::default);
-        let mut curves: Vec<Curve<'a>> = series.iter().map(|one| Curve::new(one.clone(), range)).collect();
-        let scenarios = Scenario::all(&curves, limits, group);
-        let verdicts = scenario::verdicts(&scenarios);
-        for row in curves.iter_mut().flat_map(Curve::rows_mut) {
-            row.set_verdicts(limits.len(), &verdicts);
+    /// Concludes from `runs`, whose grid is grouped into `series`.
+    fn new(runs: &'a SweepRuns, series: Vec<Series<'a>>, view: View<'_>) -> Conclusions<'a> {
+        let failures = runs.failures();
+        let mut curves: Vec<Curve<'a>> =
+            series.iter().map(|series| Curve::new(series.clone(), runs, view.fit_range)).collect();
+        let mut scenarios = Scenario::all(&curves, runs, &failures, view.limits);
+        if runs.patch_base.is_some() {
+            name_patches(&mut scenarios, view.limits.len());
         }
-        let settings = || series.iter().flat_map(|one| &one.records).map(|record| record.settings());
+        let verdicts = scenario::verdicts(&scenarios);
+        for curve in &mut curves {
+            curve.judge_rows(&verdicts, &failures, view.limits.len());
+        }
+        let settings = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
+        let fits: Vec<_> = curves.iter().map(|curve| (curve.series(), curve.fits())).collect();
         Conclusions {
-            records: &[],
-            limits: limits.iter().map(|limits| limits.at(settings())).collect(),
-            warnings: Warning::all(
-                &series,
-                &curves.iter().map(|one| (one.series(), one.fits())).collect::<Vec<_>>(),
-            ),
+            runs,
+            limits: view.limits.iter().map(|limits| limits.at(settings.clone())).collect(),
+            warnings: Warning::all(&series, &fits),
             by_default_axis: series.clone(),
             series,
             on_words: None,
             curves,
             scenarios,
+            failures,
             standings: OnceCell::new(),
             effects: OnceCell::new(),
-            fit_range: range,
-            follow_up: &NOTHING,
-        }
-        .followed_by(&NOTHING)
-    }
-
-    /// Revises the recommendations by what has followed the grid.
-    #[must_use]
-    pub fn followed_by(mut self, follow_up: &'a FollowUp) -> Conclusions<'a> {
-        self.follow_up = follow_up;
-        self.curves.iter_mut().for_each(|curve| curve.follow(follow_up));
-        self.scenarios.iter_mut().for_each(|scenario| scenario.recommend(follow_up));
-        if follow_up.source.is_some() {
-            self.name_patches();
-        }
-        self
-    }
-
-    /// Names the patch of each recommendation. The last one, which is that of 3e by default, is `best.patch`.
-    fn name_patches(&mut self) {
-        let mut is_last = true;
-        for index in (0..self.limits.len()).rev() {
-            for decision in self.scenarios.iter_mut().rev().map(|scenario| &mut scenario.decisions[index]) {
-                let title = decision.title().to_owned();
-                let Some(best) = &mut decision.recommendation else { continue };
-                let flags = best.confirmation.map(|one| &one.scenario).filter(|flags| !flags.is_empty());
-                let qualifier = flags.or((!std::mem::take(&mut is_last)).then_some(&title));
-                let qualifier = qualifier.map(|text| format!("-{}", plain_name(text).trim_matches('-')));
-                best.patch = (!best.is_own).then(|| format!("best{}.patch", qualifier.unwrap_or_default()));
-            }
         }
     }
 
-    pub fn follow_up(&self) -> &'a FollowUp {
-        self.follow_up
+    pub fn runs(&self) -> &'a SweepRuns {
+        self.runs
     }
 
-    pub fn fit_range(&self) -> FitRange {
-        self.fit_range
-    }
-
-    /// Returns the rows, in the order in which their runs ended.
+    /// Returns the rows of the grid, in the order in which their runs ended.
     pub fn records(&self) -> &'a [RunRecord] {
-        self.records
+        self.runs.grid()
+    }
+
+    /// Returns every attempt that was not correct, whatever its purpose.
+    pub fn failures(&self) -> &[Failure<'a>] {
+        &self.failures
     }
 
     /// Returns the limits. A challenge's name says how the runs differ from its settings.
@@ -217,5 +192,33 @@ impl<'a> Conclusions<'a> {
 
     pub fn effects(&self) -> &[Effects] {
         self.effects.get_or_init(|| Effects::all(&self.series))
+    }
+}
+
+/// Names the patch of each recommendation. The last one, which is that of 3e by default, is `best.patch`.
+fn name_patches(scenarios: &mut [Scenario<'_>], limits: usize) {
+    let mut is_last = true;
+    for index in (0..limits).rev() {
+        for scenario in scenarios.iter_mut().rev() {
+            let decision = &mut scenario.decisions[index];
+            let title = decision.title().to_owned();
+            let Some(recommendation) = &mut decision.recommendation else { continue };
+            let qualifier = match recommendation.confirmation {
+                Some(confirmation) if !confirmation.scenario.is_empty() => Some(&confirmation.scenario),
+                _ if is_last => None,
+                _ => Some(&title),
+            };
+            is_last = false;
+            if !recommendation.is_as_written {
+                recommendation.patch = Some(patch_name(qualifier));
+            }
+        }
+    }
+}
+
+fn patch_name(qualifier: Option<&String>) -> String {
+    match qualifier {
+        Some(text) => format!("best-{}.patch", plain_name(text).trim_matches('-')),
+        None => "best.patch".to_owned(),
     }
 }

@@ -1,54 +1,156 @@
 //! The answer of a sweep: one configuration, its evidence and its patch. Every command and report prints this value.
 
-use std::path::PathBuf;
+use std::time::Duration;
 
 use bench_harness::settings::{Faults, WorkloadKind};
-use bench_test::options::value::Value;
+use bench_test::options::usage::PROGRAM;
 
 use super::{Candidate, Choice, Decision};
-use crate::analysis::{Goal, MetricDef};
+use crate::analysis::runs::Confirmation;
+use crate::analysis::{Goal, SweepRuns};
 use crate::record::RunRecord;
-use crate::spec::RunSpec;
+use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 
 /// The smallest relative improvement that is worth a change.
 pub(crate) const MIN_GAIN: f64 = 0.03;
 
-/// What is known beyond the rows of a sweep. It affects recommendations, but no table, fit or gate.
-#[derive(Clone, Debug, Default)]
-pub struct FollowUp {
-    /// The runs of the search that followed the grid, and of its checks.
-    pub further: Vec<RunRecord>,
-    pub confirmations: Vec<Confirmation>,
-    pub partitioned: Vec<Partitioned>,
-    /// The values of the varied constants in the node's source.
-    pub own: Vec<(String, Value)>,
-    /// The goal of `tune`, if the rows are its search. Only what it has confirmed is recommended for that goal.
-    pub tuned: Option<Goal>,
-    /// The folder in which patches apply, if there are any, and the sweep's folder as seen from there.
-    pub source: Option<PathBuf>,
-    pub folder_from_source: Option<PathBuf>,
-}
-
-/// The fresh runs that have confirmed the winner of a search.
+/// The configuration to use.
 #[derive(Clone, Debug)]
-pub struct Confirmation {
-    pub goal: Goal,
-    /// The flags that tell this search from the others of one `tune`.
-    pub scenario: String,
-    pub runs: Vec<RunRecord>,
+pub struct Recommendation<'a> {
+    pub best: Candidate<'a>,
+    /// Whether the source has these values already.
+    pub is_as_written: bool,
+    /// The source as it is written, if that is another configuration and was measured.
+    pub instead_of: Option<Candidate<'a>>,
+    pub confirmation: Option<&'a Confirmation>,
+    pub partitioned: Option<Partitioned<'a>>,
+    /// The steps after the grid that have not been made. Resuming the sweep makes them.
+    pub missing: Vec<MissingCheck>,
+    /// The name of its patch in the sweep's folder.
+    pub patch: Option<String>,
 }
 
 /// A run with partitions, and the command that repeats it.
 #[derive(Clone, Debug)]
-pub struct Partitioned {
-    pub record: RunRecord,
-    pub command: String,
+pub struct Partitioned<'a> {
+    pub record: &'a RunRecord,
+    pub command: Option<String>,
 }
 
-impl FollowUp {
-    pub(super) fn is_tuned_for(&self, goal: &Goal) -> bool {
-        self.tuned.as_ref().is_some_and(|tuned| tuned.bounds == goal.bounds)
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MissingCheck {
+    AsWritten,
+    /// The search along the line, and the fresh runs that confirm its result.
+    Search,
+    Partitions,
+}
+
+impl<'a> Recommendation<'a> {
+    /// Chooses among the candidates of `decision`, which are configurations of `sweep`.
+    pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Recommendation<'a>> {
+        let goal = decision.limits().goal();
+        let is_tuned = sweep.tuned.as_ref().is_some_and(|tuned| tuned.bounds == goal.bounds);
+        let as_written = as_written(decision, sweep);
+        let best = match (latest_confirmed(decision, sweep), decision.choice()) {
+            // `tune` has compared its result with the source, perhaps by another metric than messages.
+            (Some(confirmed), _) if is_tuned => confirmed,
+            (None, _) if is_tuned => return None,
+            // The search has made this comparison too, but the source may have been edited since.
+            (Some(confirmed), _) => unless_as_good(confirmed, as_written, 0.0),
+            (None, Choice::Best(cheapest)) => unless_as_good(cheapest, as_written, MIN_GAIN),
+            (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
+        };
+        let is_as_written = sweep.is_as_written(best.run());
+        let partitioned = with_partitions(best.run()).and_then(|run| sweep.partitioned(&run));
+        Some(Recommendation {
+            best: best.clone(),
+            is_as_written,
+            instead_of: if is_as_written { None } else { as_written.cloned() },
+            confirmation: best.confirmation,
+            partitioned: partitioned.map(|record| Partitioned::new(record, sweep)),
+            missing: missing_checks(best, partitioned, sweep, &goal),
+            patch: None,
+        })
     }
+
+    /// Returns one run of the configuration.
+    pub fn run(&self) -> &'a RunSpec {
+        self.best.run()
+    }
+}
+
+/// Finds the configuration that the source has. If other parameters make several, finds the best of them.
+fn as_written<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
+    let written = decision.candidates().iter().filter(|candidate| sweep.is_as_written(candidate.run()));
+    written.min_by(|a, b| a.cmp_cost_within_limits(b))
+}
+
+/// Finds the configuration that fresh runs have confirmed last, among those that no run has contradicted since.
+fn latest_confirmed<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
+    sweep.confirmations.iter().rev().find_map(|confirmation| {
+        decision.candidates().iter().find(|candidate| {
+            candidate.judgement.is_within_limits()
+                && candidate.confirmation.is_some_and(|latest| std::ptr::eq(latest, confirmation))
+        })
+    })
+}
+
+/// Returns `winner`, unless it saves less than the fraction `gain` of the messages of the source as it is written.
+fn unless_as_good<'d, 'a>(
+    winner: &'d Candidate<'a>,
+    as_written: Option<&'d Candidate<'a>>,
+    gain: f64,
+) -> &'d Candidate<'a> {
+    match as_written {
+        Some(written)
+            if written.judgement.is_within_limits()
+                && written.messages() * (1.0 - gain) <= winner.messages() =>
+        {
+            written
+        }
+        _ => winner,
+    }
+}
+
+fn missing_checks(
+    best: &Candidate<'_>,
+    partitioned: Option<&RunRecord>,
+    sweep: &SweepRuns,
+    goal: &Goal,
+) -> Vec<MissingCheck> {
+    let Some(spec) = &sweep.spec else { return Vec::new() };
+    let mut missing = Vec::new();
+    if sweep.lacks_as_written() {
+        missing.push(MissingCheck::AsWritten);
+    }
+    let is_search_planned =
+        sweep.patch_base.is_some() && sweep.tuned.is_none() && spec.has_default_timeouts();
+    let has_search_ended =
+        best.confirmation.is_some() || sweep.searched.iter().any(|searched| searched.bounds == goal.bounds);
+    if is_search_planned && !has_search_ended {
+        missing.push(MissingCheck::Search);
+    }
+    let needs_partitions =
+        goal.challenge.is_some() && is_tried_with_partitions(spec) && with_partitions(best.run()).is_some();
+    if needs_partitions && !partitioned.is_some_and(RunRecord::is_result) {
+        missing.push(MissingCheck::Partitions);
+    }
+    missing
+}
+
+impl<'a> Partitioned<'a> {
+    fn new(record: &'a RunRecord, sweep: &SweepRuns) -> Partitioned<'a> {
+        let spec = SweepSpec::like(sweep.spec.as_ref(), &[&record.run]);
+        let command =
+            spec.and_then(|spec| spec.seeded_test_command(PROGRAM, &Limits::default(), record.run.seed));
+        Partitioned { record, command }
+    }
+}
+
+/// Returns whether the answers of `spec` to 3d and 3e get a run with partitions, since both challenges build on 3c.
+pub(crate) fn is_tried_with_partitions(spec: &SweepSpec) -> bool {
+    let names_challenge = spec.limits.iter().any(|limits| !limits.challenge().is_empty());
+    spec.node != Node::Bundled && (names_challenge || spec.has_source())
 }
 
 /// Returns the run that tries the configuration of `run` with partitions, unless it has faults already.
@@ -57,83 +159,8 @@ pub(crate) fn with_partitions(run: &RunSpec) -> Option<RunSpec> {
     let applies = settings.nemesis.faults.is_empty()
         && settings.workload == WorkloadKind::Broadcast
         && settings.node_count > 1;
+    settings.nemesis.faults = Faults::partition();
     // At the default interval, a run may end before its first partition.
-    let interval = std::time::Duration::from_millis(settings.time_limit.as_millis().div_ceil(5) as u64);
-    (settings.nemesis.faults, settings.nemesis.interval) = (Faults::partition(), interval);
+    settings.nemesis.interval = Duration::from_millis(settings.time_limit.as_millis().div_ceil(5) as u64);
     applies.then(|| RunSpec { settings, repetition: 1, seed: None, ..run.clone() })
-}
-
-/// The configuration to use.
-#[derive(Clone, Debug)]
-pub struct Recommendation<'a> {
-    /// If the table has the configuration, these are its runs there, so that both show the same medians.
-    pub best: Candidate<'a>,
-    pub is_in_table: bool,
-    /// Whether the source has these values already.
-    pub is_own: bool,
-    /// The source as it is written, if that is another configuration and was measured, and whether it passes.
-    pub instead_of: Option<(Candidate<'a>, bool)>,
-    pub confirmation: Option<&'a Confirmation>,
-    pub partitioned: Option<&'a Partitioned>,
-    /// The name of its patch in the sweep's folder.
-    pub patch: Option<String>,
-}
-
-impl<'a> Recommendation<'a> {
-    /// Chooses among the configurations of `all`, which has the runs of the `table` and the further ones.
-    pub(super) fn new(
-        table: &Decision<'a>,
-        all: &Decision<'a>,
-        follow_up: &'a FollowUp,
-    ) -> Option<Recommendation<'a>> {
-        let goal = table.limits().goal();
-        let passes = |one: &Candidate<'_>| {
-            let evidence = table.limits().evidence(one.runs.iter().copied());
-            !evidence.is_empty() && evidence.iter().all(|run| goal.is_met_by(run))
-        };
-        let messages = |one: &Candidate<'_>| one.median(MetricDef::MSGS_PER_OP).unwrap_or(f64::INFINITY);
-        let is_own = |one: &Candidate<'_>| one.runs[0].run.has_values(&follow_up.own);
-        let own = all.candidates().iter().filter(|one| is_own(one));
-        let own = own.min_by(|a, b| passes(b).cmp(&passes(a)).then(messages(a).total_cmp(&messages(b))));
-        let confirmed =
-            follow_up.confirmations.iter().rev().filter(|one| one.goal.bounds == goal.bounds).find_map(
-                |one| Some((all.candidate(&one.runs.first()?.run).filter(|best| passes(best))?, one)),
-            );
-        let is_tuned = follow_up.is_tuned_for(&goal);
-        let winner = match (confirmed, all.choice()) {
-            (Some((winner, _)), _) => winner,
-            (None, _) if is_tuned => return None,
-            (None, Choice::Best(winner)) => winner,
-            (None, _) => return None,
-        };
-        // A search has made this comparison too, but the source may have been edited since.
-        let gain = if confirmed.is_some() { 0.0 } else { MIN_GAIN };
-        let as_good = own.filter(|own| {
-            !is_tuned && !is_own(winner) && passes(own) && messages(own) * (1.0 - gain) <= messages(winner)
-        });
-        let best = as_good.unwrap_or(winner);
-        let in_table = |one: &Candidate<'a>| match std::ptr::eq(table, all) {
-            true => Some(one.clone()),
-            false => table.candidate(&one.runs[0].run).cloned(),
-        };
-        let shown = |one: &Candidate<'a>| in_table(one).unwrap_or_else(|| one.clone());
-        let partitioned = with_partitions(&best.runs[0].run).map(|run| run.configuration());
-        Some(Recommendation {
-            best: shown(best),
-            is_in_table: in_table(best).is_some(),
-            is_own: is_own(best),
-            instead_of: own.filter(|_| !is_own(best)).map(|own| (shown(own), passes(own))),
-            confirmation: confirmed.filter(|_| as_good.is_none()).map(|(_, confirmation)| confirmation),
-            partitioned: follow_up
-                .partitioned
-                .iter()
-                .find(|one| Some(one.record.run.configuration()) == partitioned),
-            patch: None,
-        })
-    }
-
-    /// Returns one run of the configuration.
-    pub fn run(&self) -> &'a RunSpec {
-        &self.best.runs[0].run
-    }
 }

@@ -35,47 +35,38 @@ pub struct Remedy<'a> {
 impl<'a> Remedy<'a> {
     /// Examines one series, by ascending timeout. Returns `None` unless limits are its only problem.
     pub(super) fn new(series: &[Candidate<'a>], goal: &Goal) -> Option<Remedy<'a>> {
-        let series: Vec<&Candidate<'a>> =
-            series.iter().filter(|one| one.runs.iter().all(|run| run.is_ok())).collect();
-        let shortest = *series.first()?;
-        if series.iter().any(|one| goal.missed_by(&one.runs).is_empty())
+        let correct: Vec<&Candidate<'a>> =
+            series.iter().filter(|candidate| candidate.runs.iter().all(|run| run.is_ok())).collect();
+        let shortest = *correct.first()?;
+        if correct.iter().any(|candidate| goal.missed_by(&candidate.runs).is_empty())
             || shortest.runs.iter().any(|run| run.is_late())
         {
             return None;
         }
-        let is_slow = |run: &&RunRecord| goal.missed_by(&[run]).iter().any(|metric| metric.is_latency());
-        let is_costly = |run: &&RunRecord| goal.missed_by(&[run]).iter().any(|metric| !metric.is_latency());
-        let follows = series.iter().flat_map(|one| &one.runs).all(|run| follows_topology(run));
-        // Gossip to random peers takes fewer hops at shorter timeouts.
-        let hops = |one: &Candidate<'_>| {
-            routes(one.runs[0]).map(|routes| (routes.median.hops, routes.slowest.cost.hops))
+        let follows_topology =
+            correct.iter().flat_map(|candidate| &candidate.runs).all(|run| follows_topology(run));
+        let missed_on_network = if follows_topology || has_fixed_routes(&correct) {
+            missed_without_waiting(shortest, goal)
+        } else {
+            None
         };
-        let has_fixed_routes =
-            follows || series.len() > 1 && series.iter().all(|one| hops(one) == hops(shortest));
-        let too_long = goal
-            .bounds
-            .iter()
-            .find(|bound| has_fixed_routes && shortest.runs.iter().all(|run| is_too_far(run, **bound)));
-        let squeezed = (0..series.len()).find(|&index| {
-            series.len() > 1
-                && series[..=index].iter().all(|one| one.runs.iter().all(is_costly))
-                && series[index..].iter().all(|one| one.runs.iter().all(is_slow))
-        });
-        let (shortfall, witness) =
-            match (too_long, squeezed, series.iter().rfind(|one| !one.runs.iter().any(is_slow))) {
-                (Some(_), _, None) => (Shortfall::Network, shortest),
-                (_, Some(index), _) => (Shortfall::Both, series[index]),
-                (_, _, Some(fast)) => (Shortfall::Cost, *fast),
-                (_, _, None) => (Shortfall::Latency, shortest),
-            };
-        let missed = too_long
-            .map(|bound| bound.0)
+        let longest_in_time =
+            correct.iter().rfind(|candidate| !candidate.runs.iter().any(|run| is_slow(run, goal)));
+        let (shortfall, witness) = match (missed_on_network, slow_and_costly(&correct, goal), longest_in_time)
+        {
+            (Some(_), _, None) => (Shortfall::Network, shortest),
+            (_, Some(squeezed), _) => (Shortfall::Both, squeezed),
+            (_, _, Some(fast)) => (Shortfall::Cost, *fast),
+            (_, _, None) => (Shortfall::Latency, shortest),
+        };
+        let missed_latency = missed_on_network
             .or_else(|| goal.missed_by(&witness.runs).into_iter().find(|metric| metric.is_latency()));
-        let route = missed.and_then(|metric| route(witness.runs[0], metric));
-        let is_deep = ![Topology::Tree4, Topology::Total].contains(&witness.runs[0].settings().topology);
-        let needs_other_topology =
-            follows && is_deep && routes(witness.runs[0]).is_some_and(|routes| routes.slowest.cost.hops > 2);
-        Some(Remedy { shortfall, witness: witness.clone(), route, needs_other_topology })
+        Some(Remedy {
+            shortfall,
+            route: missed_latency.and_then(|metric| route(witness.runs[0], metric)),
+            needs_other_topology: follows_topology && has_deep_topology(witness.runs[0]),
+            witness: witness.clone(),
+        })
     }
 
     pub fn rules_out_all_timeouts(&self) -> bool {
@@ -83,38 +74,98 @@ impl<'a> Remedy<'a> {
     }
 }
 
+fn is_slow(run: &RunRecord, goal: &Goal) -> bool {
+    goal.missed_by(&[run]).iter().any(|metric| metric.is_latency())
+}
+
+fn is_costly(run: &RunRecord, goal: &Goal) -> bool {
+    goal.missed_by(&[run]).iter().any(|metric| !metric.is_latency())
+}
+
+/// Finds a timeout up to which all runs cost too much, and from which all are too slow.
+fn slow_and_costly<'c, 'a>(series: &[&'c Candidate<'a>], goal: &Goal) -> Option<&'c Candidate<'a>> {
+    if series.len() < 2 {
+        return None;
+    }
+    let index = (0..series.len()).find(|&index| {
+        let mut shorter = series[..=index].iter().flat_map(|candidate| &candidate.runs);
+        let mut longer = series[index..].iter().flat_map(|candidate| &candidate.runs);
+        shorter.all(|run| is_costly(run, goal)) && longer.all(|run| is_slow(run, goal))
+    })?;
+    Some(series[index])
+}
+
+/// Returns whether shorter timeouts are not seen to shorten the routes, as they do for gossip to random peers.
+fn has_fixed_routes(series: &[&Candidate<'_>]) -> bool {
+    let [shortest, .., longest] = series else { return false };
+    match (fewest_hops(shortest), fewest_hops(longest)) {
+        (Some(at_shortest), Some(at_longest)) => at_shortest >= at_longest,
+        _ => false,
+    }
+}
+
+/// Returns the fewest hops that the slowest value of any run has taken.
+fn fewest_hops(candidate: &Candidate<'_>) -> Option<u64> {
+    candidate.runs.iter().filter_map(|run| Some(routes(run)?.slowest.cost.hops.into())).min()
+}
+
+/// Finds a latency that every run of `candidate` would miss even if no value had waited.
+fn missed_without_waiting(candidate: &Candidate<'_>, goal: &Goal) -> Option<&'static MetricDef> {
+    let (metric, _) = goal
+        .bounds
+        .iter()
+        .find(|(metric, limit)| candidate.runs.iter().all(|run| is_too_far(run, metric, *limit)))?;
+    Some(metric)
+}
+
+/// Returns whether `tree4` or `total` would give fewer hops than the topology of `run`.
+fn has_deep_topology(run: &RunRecord) -> bool {
+    ![Topology::Tree4, Topology::Total].contains(&run.settings().topology)
+        && routes(run).is_some_and(|routes| routes.slowest.cost.hops > 2)
+}
+
 /// Returns the routes of a run, unless faults may have caused detours.
 fn routes(run: &RunRecord) -> Option<&Routes> {
-    let is_calm = run.settings().nemesis.faults.is_empty() && run.settings().message_faults.loss == 0.0;
-    run.measured.distribution.as_ref()?.routes()?.as_ref().ok().filter(|_| is_calm)
+    if !run.settings().nemesis.faults.is_empty() || run.settings().message_faults.loss > 0.0 {
+        return None;
+    }
+    run.measured.distribution.as_ref()?.routes()?.as_ref().ok()
 }
 
 fn route(run: &RunRecord, latency: &MetricDef) -> Option<Cost> {
-    routes(run)
-        .filter(|_| latency.is_latency())
-        .map(|routes| if latency == MetricDef::MAX { routes.slowest.cost } else { routes.median })
+    let routes = routes(run)?;
+    if latency == MetricDef::MAX {
+        Some(routes.slowest.cost)
+    } else {
+        latency.is_latency().then_some(routes.median)
+    }
 }
 
-/// Returns whether a latency misses its limit without any of its waiting. The time on the network does not show that,
-/// since stable latency can be less.
-fn is_too_far(run: &RunRecord, (metric, limit): (&MetricDef, f64)) -> bool {
-    let floor = || {
-        let route = route(run, metric)?;
-        Some(
-            (metric.of(run)? - (route.waited_ms + routes(run)?.last_wait_ms) as f64)
-                .min(route.network_ms as f64),
-        )
-    };
-    floor().is_some_and(|floor| floor >= limit)
+fn is_too_far(run: &RunRecord, metric: &MetricDef, limit: f64) -> bool {
+    latency_without_waiting(run, metric).is_some_and(|latency| latency >= limit)
+}
+
+/// Estimates a latency without any of its waiting. The time on the network alone does not show that, since stable
+/// latency can be less.
+fn latency_without_waiting(run: &RunRecord, metric: &MetricDef) -> Option<f64> {
+    let route = route(run, metric)?;
+    let waited = (route.waited_ms + routes(run)?.last_wait_ms) as f64;
+    Some((metric.of(run)? - waited).min(route.network_ms as f64))
 }
 
 /// Returns whether the slowest value of `run` went only from neighbour to neighbour.
 fn follows_topology(run: &RunRecord) -> bool {
-    let Some(routes) = routes(run).filter(|_| run.settings().topology != Topology::Total) else {
+    let settings = run.settings();
+    let Some(routes) = routes(run) else { return false };
+    if settings.topology == Topology::Total {
         return false;
-    };
-    let neighbours = neighbours(run.settings().topology, run.settings().node_count);
-    let index = |name: &str| name.strip_prefix('n')?.parse::<usize>().ok();
-    let is_link = |hop: &[String]| Some(neighbours.get(index(&hop[0])?)?.contains(&index(&hop[1])?));
-    routes.slowest.nodes.windows(2).all(|hop| is_link(hop) == Some(true))
+    }
+    let neighbours = neighbours(settings.topology, settings.node_count);
+    routes.slowest.nodes.windows(2).all(|hop| is_link(&neighbours, &hop[0], &hop[1]) == Some(true))
+}
+
+fn is_link(neighbours: &[Vec<usize>], from: &str, to: &str) -> Option<bool> {
+    let from: usize = from.strip_prefix('n')?.parse().ok()?;
+    let to: usize = to.strip_prefix('n')?.parse().ok()?;
+    Some(neighbours.get(from)?.contains(&to))
 }

@@ -3,13 +3,12 @@
 
 use std::collections::HashMap;
 
-use super::FollowUp;
-use super::curve::Curve;
-use super::decision::Decision;
-use crate::analysis::Series;
-use crate::analysis::advice::Verdict;
+use super::curve::{Curve, RowVerdict};
+use super::decision::{Decision, Evidence};
+use crate::analysis::runs::Failure;
+use crate::analysis::{Series, SweepRuns};
 use crate::record::RunRecord;
-use crate::spec::{Limits, Names};
+use crate::spec::{Limits, Names, RunSpec};
 
 /// The runs that share one combination of settings.
 #[derive(Clone, Debug)]
@@ -19,42 +18,32 @@ pub struct Scenario<'a> {
     pub(super) decisions: Vec<Decision<'a>>,
 }
 
+/// The verdicts on the configuration of each run, one for each set of limits. The key is the run's address.
+pub(super) type Verdicts = HashMap<*const RunRecord, Vec<RowVerdict>>;
+
 impl<'a> Scenario<'a> {
-    /// Divides the runs of `curves` into scenarios, and decides each on `limits`.
+    /// Divides the runs of `curves`, and those that followed them, into scenarios. Decides each on `limits`.
     pub(super) fn all(
         curves: &[Curve<'a>],
+        sweep: &'a SweepRuns,
+        failures: &[Failure<'a>],
         limits: &[Limits],
-        group: impl Fn(&Names, Vec<&'a RunRecord>) -> Vec<Series<'a>>,
     ) -> Vec<Scenario<'a>> {
-        let records = || curves.iter().flat_map(|curve| curve.series().records.iter().copied());
+        let groups = group_by_settings(curves, sweep);
         // Decisions are made along the default axis, so that they do not depend on the view.
-        let names = Names::among(records().map(|record| &record.run));
-        let (mut indices, mut groups) = (HashMap::new(), Vec::<Vec<&'a RunRecord>>::new());
-        for record in records() {
-            let index = *indices.entry((record.run.engine, record.settings())).or_insert(groups.len());
-            groups.resize_with(groups.len().max(index + 1), Vec::new);
-            groups[index].push(record);
-        }
-        let scenario = |runs: Vec<&'a RunRecord>| {
+        let names = Names::among(groups.iter().flatten().map(|record| &record.run).collect::<Vec<_>>());
+        let mut scenarios = Vec::new();
+        for runs in groups {
             let labels = names.setting_labels(&runs[0].run);
-            let series = group(&names, runs);
-            let decisions =
-                limits.iter().map(|limits| Decision::new(*limits, &series, &labels, curves)).collect();
-            Scenario { labels, series, decisions }
-        };
-        groups.into_iter().map(scenario).collect()
-    }
-
-    /// Makes the recommendation of each decision.
-    pub(super) fn recommend(&mut self, follow_up: &'a FollowUp) {
-        let settings = self.series[0].records[0].settings();
-        let mut runs: Vec<&RunRecord> =
-            follow_up.further.iter().filter(|run| run.settings() == settings).collect();
-        let extended = (!runs.is_empty()).then(|| {
-            runs.extend(self.series.iter().flat_map(|one| &one.records));
-            by_subject(&Names::among(runs.iter().map(|record| &record.run)), runs)
-        });
-        self.decisions.iter_mut().for_each(|decision| decision.recommend(extended.as_deref(), follow_up));
+            let mut series = Series::group_runs(&names, runs);
+            for series in &mut series {
+                series.name.clone_from(&series.subject);
+            }
+            let evidence = Evidence { series: &series, labels: &labels, curves, sweep, failures };
+            let decisions = limits.iter().map(|limits| Decision::new(*limits, &evidence)).collect();
+            scenarios.push(Scenario { labels, series, decisions });
+        }
+        scenarios
     }
 
     /// Lists the settings that tell this scenario from the others; empty if it is the only one.
@@ -62,7 +51,12 @@ impl<'a> Scenario<'a> {
         self.labels.join(", ")
     }
 
-    /// Returns the series, whose names leave out the settings.
+    /// Returns one of its runs, for the engine and the settings.
+    pub fn run(&self) -> &'a RunSpec {
+        &self.series[0].records[0].run
+    }
+
+    /// Returns the series, with the runs that followed the grid. Their names leave out the settings.
     pub fn series(&self) -> &[Series<'a>] {
         &self.series
     }
@@ -73,22 +67,33 @@ impl<'a> Scenario<'a> {
     }
 }
 
-/// Groups the runs of one scenario into series whose names leave out the settings.
-pub(super) fn by_subject<'a>(names: &Names, runs: Vec<&'a RunRecord>) -> Vec<Series<'a>> {
-    let mut series = Series::group_runs(names, runs);
-    series.iter_mut().for_each(|one| one.name.clone_from(&one.subject));
-    series
+/// Groups runs by engine and settings. A check on another engine than the grid's joins no group.
+fn group_by_settings<'a>(curves: &[Curve<'a>], sweep: &'a SweepRuns) -> Vec<Vec<&'a RunRecord>> {
+    let mut indices = HashMap::new();
+    let mut groups: Vec<Vec<&RunRecord>> = Vec::new();
+    for &record in curves.iter().flat_map(|curve| &curve.series().records) {
+        let index = *indices.entry((record.run.engine, record.settings())).or_insert(groups.len());
+        if index == groups.len() {
+            groups.push(Vec::new());
+        }
+        groups[index].push(record);
+    }
+    for record in sweep.further() {
+        if let Some(&index) = indices.get(&(record.run.engine, record.settings())) {
+            groups[index].push(record);
+        }
+    }
+    groups
 }
 
-/// Maps each run to the verdicts on its configuration. The key is an address, since two sweeps can have equal runs.
-pub(super) fn verdicts(scenarios: &[Scenario<'_>]) -> HashMap<*const RunRecord, Vec<Verdict>> {
-    let mut verdicts = HashMap::new();
-    for Scenario { decisions, .. } in scenarios {
-        let Some(first) = decisions.first() else { continue };
-        for (index, candidate) in first.candidates().iter().enumerate() {
-            let own: Vec<Verdict> =
-                decisions.iter().map(|one| one.candidates()[index].assessed.verdict).collect();
-            verdicts.extend(candidate.runs.iter().map(|record| (std::ptr::from_ref(*record), own.clone())));
+pub(super) fn verdicts(scenarios: &[Scenario<'_>]) -> Verdicts {
+    let mut verdicts = Verdicts::new();
+    for decision in scenarios.iter().flat_map(Scenario::decisions) {
+        for candidate in decision.candidates() {
+            let verdict = RowVerdict::new(candidate, decision);
+            for &record in &candidate.runs {
+                verdicts.entry(std::ptr::from_ref(record)).or_default().push(verdict.clone());
+            }
         }
     }
     verdicts

@@ -36,7 +36,8 @@ fn choices(conclusions: &Conclusions<'_>) -> Vec<String> {
 fn each_scenario_has_its_own_decision_on_any_axis() {
     let (records, nodes) = (swept(&[5, 25], &[100, 200]), Parameter::named("node_count").unwrap());
     for axis in [None, Some(&nodes)] {
-        let conclusions = conclude(&records, View { axis, ..View::new(&LIMITS) });
+        let runs = SweepRuns::from_rows(&records);
+        let conclusions = conclude(&runs, View { axis, ..View::new(&LIMITS) });
         assert_eq!(choices(&conclusions), ["3d with 5 nodes: hub at 200 ms", "3d with 25 nodes: none"]);
     }
 }
@@ -45,7 +46,8 @@ fn each_scenario_has_its_own_decision_on_any_axis() {
 fn a_setting_that_is_the_default_axis_is_no_choice() {
     let mut records = swept(&[5, 25], &[100]);
     records.iter_mut().for_each(|record| record.run.batch_timeout = None);
-    let conclusions = conclude(&records, View::new(&LIMITS));
+    let runs = SweepRuns::from_rows(&records);
+    let conclusions = conclude(&runs, View::new(&LIMITS));
     assert_eq!(conclusions.curves().len(), 1);
     assert_eq!(choices(&conclusions), ["3d with 5 nodes: hub at 5 nodes", "3d with 25 nodes: none"]);
 }
@@ -69,7 +71,8 @@ fn without(column: &str, records: &[RunRecord]) -> Vec<RunRecord> {
 #[test]
 fn a_missing_latency_is_not_fitted_and_never_passes() {
     let records = without("stable_max_ms", &swept(&[25], &[50, 200, 300]));
-    let conclusions = conclude(&records, View::new(&LIMITS));
+    let runs = SweepRuns::from_rows(&records);
+    let conclusions = conclude(&runs, View::new(&LIMITS));
     assert_eq!(choices(&conclusions), [format!("3d: {:?}", Obstacle::Missing(Metric::Max.def()))]);
     let curve = &conclusions.curves()[0];
     assert!(curve.fit(Quantile::Max).is_err() && curve.fit(Quantile::P50).is_ok());
@@ -83,7 +86,7 @@ fn every_measured_column_that_is_missing_stays_empty() {
         if !required.contains(&column.name) {
             let records = without(column.name, &[example(100, 1)]);
             assert_eq!(column.cell(&records[0]), columns::Cell::Empty, "{}", column.name);
-            let warnings = conclude(&records, View::new(&LIMITS)).warnings().to_vec();
+            let warnings = conclude(&SweepRuns::from_rows(&records), View::new(&LIMITS)).warnings().to_vec();
             assert!(
                 warnings.iter().all(|one| one.subject == crate::analysis::warning::Subject::Fit),
                 "{warnings:?}"
@@ -96,7 +99,8 @@ fn every_measured_column_that_is_missing_stays_empty() {
 fn rows_with_different_series_are_different_curves() {
     let named = |name: &str| example(100, 1).with(|record| record.run.label = Some(name.to_owned()));
     let records = without("host", &[named("old"), named("new"), example(100, 1)]);
-    let conclusions = conclude(&records, View::new(&[]));
+    let runs = SweepRuns::from_rows(&records);
+    let conclusions = conclude(&runs, View::new(&[]));
     assert!(conclusions.series().iter().map(|one| &one.name).eq(["hub", "new", "old"]));
     assert_eq!(records[2].run.label, None);
 }
@@ -114,10 +118,11 @@ proptest! {
         let limits = [Limits { max: Some(Duration::from_millis(limit)), ..Limits::default() }];
         let verdicts = |node_counts: &[usize], axis: Option<&Parameter>| {
             let records = swept(node_counts, &[100, 200, 400]);
-            let conclusions = conclude(&records, View { axis, ..View::new(&limits) });
+            let runs = SweepRuns::from_rows(&records);
+            let conclusions = conclude(&runs, View { axis, ..View::new(&limits) });
             let rows = conclusions.curves().iter().flat_map(Curve::rows);
             let mut rows: Vec<(usize, Option<u64>, Verdict)> = rows
-                .map(|row| (row.runs[0].settings().node_count, row.runs[0].batch_timeout_ms(), row.verdicts[0]))
+                .map(|row| (row.runs[0].settings().node_count, row.runs[0].batch_timeout_ms(), row.verdicts[0].verdict()))
                 .collect();
             rows.sort();
             rows

@@ -10,7 +10,7 @@ use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 use crate::spec::Limits;
 
 pub(super) const FOLDER: &str = "answer";
-const FILE: &str = "answer/answer.toml";
+pub(super) const FILE: &str = "answer/answer.toml";
 
 /// Paths are relative to the sweep's folder.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -20,11 +20,15 @@ pub(crate) struct Manifest {
     pub source: Option<PathBuf>,
     /// The limits of `tune`, if it has made the folder.
     pub tuned: Option<Limits>,
+    /// Oldest first.
     pub confirmed: Vec<Confirmed>,
+    /// The limits within which the search after the grid has ended, or was not needed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub searched: Vec<Limits>,
 }
 
 /// A configuration that fresh runs have confirmed.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Confirmed {
     /// The folder of those runs.
     pub check: PathBuf,
@@ -39,8 +43,12 @@ impl Manifest {
         if sweep.join(FILE).exists() { read_toml(&sweep.join(FILE)) } else { Ok(None) }
     }
 
-    pub fn write(&self, sweep: &Path) -> anyhow::Result<()> {
-        let (folder, file) = (sweep.join(FOLDER), sweep.join(FILE));
+    /// Changes the manifest of `sweep`, or writes the first. That marks the folder `answer` as the sweep's.
+    pub fn update(sweep: &Path, change: impl FnOnce(&mut Manifest)) -> anyhow::Result<()> {
+        let mut manifest = Manifest::read(sweep)?.unwrap_or_default();
+        change(&mut manifest);
+        let folder = sweep.join(FOLDER);
+        let file = sweep.join(FILE);
         ensure!(
             file.exists() || files_in(&folder).is_empty(),
             "{} is in the way, and no sweep wrote it; move it",
@@ -48,15 +56,12 @@ impl Manifest {
         );
         fs::create_dir_all(&folder)
             .with_context(|| format!("cannot make the folder {}", folder.display()))?;
-        replace_file(&file, &toml::to_string(self)?)
+        replace_file(&file, &toml::to_string(&manifest)?)
     }
-}
 
-/// Removes the answer of a sweep whose runs are replaced.
-pub(crate) fn remove(sweep: &Path) -> anyhow::Result<()> {
-    let folder = sweep.join(FOLDER);
-    if sweep.join(FILE).exists() {
-        fs::remove_dir_all(&folder).with_context(|| format!("cannot remove {}", folder.display()))?;
+    /// Makes `confirmed` the latest confirmation.
+    pub fn confirm(&mut self, confirmed: Confirmed) {
+        self.confirmed.retain(|earlier| *earlier != confirmed);
+        self.confirmed.push(confirmed);
     }
-    Ok(())
 }

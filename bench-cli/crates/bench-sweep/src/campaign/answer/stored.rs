@@ -1,112 +1,183 @@
-//! Reads what has followed a grid, and keeps a patch for each configuration, so that `plot` needs no source.
+//! Reads all attempts of a sweep from its folder.
+//!
+//! | folder | purpose |
+//! |---|---|
+//! | the sweep's own | grid |
+//! | `answer/search` | the source as written, and the search |
+//! | `answer/search/check-N`, or `check-N` of `tune` | check |
+//! | `answer/partitions` | partitions |
+//!
+//! Each has a `sweep.csv` with the last attempts, and may have an `attempts.csv` with earlier ones.
 
-use std::collections::{BTreeMap, HashSet};
-use std::fs;
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
-use bench_test::options::usage::PROGRAM;
-use bench_test::source::{ChangedFile, Source, relative};
+use bench_test::source::relative;
 
 use super::manifest::{Confirmed, Manifest};
-use super::{PARTITIONS, PATCHES, SEARCH};
-use crate::analysis::conclusions::{Confirmation, FollowUp, Partitioned};
-use crate::campaign::sweep::folder;
+use super::{PARTITIONS, SEARCH};
+use crate::analysis::SweepRuns;
+use crate::analysis::runs::{Check, Confirmation, PatchBase, Purpose};
+use crate::campaign::sweep::{CSV_FILE, StoredSweep, folder};
 use crate::campaign::tune;
 use crate::record::RunRecord;
-use crate::spec::names::plain_name;
+use crate::record::attempts::{self, is_same_attempt};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
-/// Reads what has followed the `grid` of the sweep in `directory`.
-///
-/// # Errors
-/// If one of its files is damaged.
-pub fn read(directory: &Path, spec: &SweepSpec, grid: &[RunRecord]) -> anyhow::Result<FollowUp> {
-    let manifest = Manifest::read(directory)?.unwrap_or_else(|| from_checks(directory, spec, grid));
-    let runs = |folder: &Path| -> anyhow::Result<Vec<RunRecord>> {
-        let mut records = folder::records_in(folder)?;
-        folder::label(&mut records, spec);
-        Ok(records)
-    };
-    let mut further = runs(&directory.join(SEARCH))?;
-    // After the patch, the grid has the recommended value too.
-    let known: HashSet<RunSpec> = grid.iter().map(|record| record.run.identity()).collect();
-    further.retain(|record| !known.contains(&record.run.identity()));
-    for check in tune::check_folders(&directory.join(SEARCH)) {
-        further.extend(runs(&check)?);
+impl SweepRuns {
+    /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::unreadable`].
+    pub fn read(sweep: &StoredSweep) -> SweepRuns {
+        // The other files of a folder belong only to its `sweep.csv`.
+        if !sweep.csv.ends_with(CSV_FILE) {
+            return SweepRuns::from_rows(&sweep.records);
+        }
+        let directory = Path::new(".").join(sweep.csv.with_file_name(""));
+        SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records)
     }
-    let confirmation = |Confirmed { check, scenario, limits }| {
-        anyhow::Ok(Confirmation { goal: limits.goal(), scenario, runs: runs(&directory.join(check))? })
-    };
-    let partitioned = |record: RunRecord| {
-        let sweep = SweepSpec::like(Some(spec), &[&record.run])?;
-        Some(Partitioned {
-            command: sweep.seeded_test_command(PROGRAM, &Limits::default(), record.run.seed)?,
-            record,
+
+    /// Like [`SweepRuns::read`], for a `grid` that has just ended in `directory`.
+    pub fn read_folder(directory: &Path, spec: Option<&SweepSpec>, grid: &[RunRecord]) -> SweepRuns {
+        let mut reader = Reader { directory, spec, runs: SweepRuns::from_rows(grid) };
+        reader.runs.spec = spec.cloned();
+        reader.runs.written = folder::build_in(directory).own_values();
+        reader.add_replaced(Path::new(""), grid, Purpose::Grid);
+        if let Some(spec) = spec {
+            let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
+            if let (Ok(folder), Ok(start)) = (directory.canonicalize(), start.canonicalize()) {
+                reader.runs.folder = relative(&folder, &start);
+            }
+            reader.add_search();
+            reader.add_checks(Path::new(""));
+            reader.add_checks(Path::new(SEARCH));
+            reader.add_partitions();
+            reader.add_manifest(spec);
+        }
+        reader.runs
+    }
+}
+
+struct Reader<'a> {
+    directory: &'a Path,
+    spec: Option<&'a SweepSpec>,
+    runs: SweepRuns,
+}
+
+impl Reader<'_> {
+    fn add_search(&mut self) {
+        let records = self.records_in(Path::new(SEARCH));
+        self.add_replaced(Path::new(SEARCH), &records, Purpose::Search);
+        // After the patch, the grid has the recommended value too.
+        let in_grid: HashSet<(RunSpec, bool)> =
+            self.runs.grid().iter().map(|record| (record.run.identity(), record.is_ok())).collect();
+        for record in records {
+            let run = record.run.identity();
+            let is_duplicate = in_grid.contains(&(run.clone(), false))
+                || (record.is_ok() || !record.is_result()) && in_grid.contains(&(run, true));
+            if !is_duplicate {
+                self.runs.add(self.purpose_of(&record, Purpose::Search), [record]);
+            }
+        }
+    }
+
+    fn add_partitions(&mut self) {
+        let records = self.records_in(Path::new(PARTITIONS));
+        self.add_replaced(Path::new(PARTITIONS), &records, Purpose::Partitions);
+        self.runs.add(Purpose::Partitions, records);
+    }
+
+    /// Adds the checks of the search in the subfolder `search`.
+    fn add_checks(&mut self, search: &Path) {
+        for check in tune::check_folders(&self.directory.join(search)) {
+            let subfolder = search.join(check.file_name().unwrap_or_default());
+            let runs = self.records_in(&subfolder);
+            self.add_replaced(&subfolder, &runs, Purpose::Check);
+            let planned = self.or_note(folder::spec_in(&check));
+            let Some(planned) = planned else { continue };
+            self.runs.checks.push(Check {
+                goal: planned.limits.first().map(Limits::goal).unwrap_or_default(),
+                is_complete: runs.len() >= planned.run_count(),
+                runs,
+            });
+        }
+    }
+
+    fn add_manifest(&mut self, spec: &SweepSpec) {
+        let mut manifest = self.or_note(Manifest::read(self.directory)).unwrap_or_default();
+        if manifest.tuned.is_none() {
+            derive_from_checks(&mut manifest, self.directory, spec, self.runs.grid());
+        }
+        for Confirmed { check, scenario, limits } in manifest.confirmed {
+            let runs = self.records_in(&check);
+            self.runs.confirmations.push(Confirmation { goal: limits.goal(), scenario, runs });
+        }
+        self.runs.tuned = manifest.tuned.as_ref().map(Limits::goal);
+        self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();
+        self.runs.patch_base = manifest.source.map(|source| patch_base(self.directory, &source));
+    }
+
+    /// Adds the attempts in `subfolder` that one of its `last` attempts has replaced.
+    fn add_replaced(&mut self, subfolder: &Path, last: &[RunRecord], purpose: Purpose) {
+        for mut replaced in self.or_note(attempts::read(&self.directory.join(subfolder))) {
+            // A sweep that is killed between writing its two files has the attempt in both.
+            if !last.iter().any(|record| is_same_attempt(record, &replaced.record)) {
+                self.adopt(&mut replaced.record, subfolder);
+                self.runs.add_replaced(self.purpose_of(&replaced.record, purpose), replaced);
+            }
+        }
+    }
+
+    /// Tells the runs of the source as it is written from those of the search, whose folder they share.
+    fn purpose_of(&self, record: &RunRecord, of_folder: Purpose) -> Purpose {
+        match of_folder {
+            Purpose::Search if self.runs.is_as_written(&record.run) => Purpose::AsWritten,
+            purpose => purpose,
+        }
+    }
+
+    fn records_in(&mut self, subfolder: &Path) -> Vec<RunRecord> {
+        let mut records = self.or_note(folder::records_in(&self.directory.join(subfolder)));
+        for record in &mut records {
+            self.adopt(record, subfolder);
+        }
+        records
+    }
+
+    /// Gives a record of `subfolder` the sweep's label, and the path of its log from the sweep's folder.
+    fn adopt(&self, record: &mut RunRecord, subfolder: &Path) {
+        if let Some(spec) = self.spec {
+            record.run.label = spec.label_of(record.run.strategy);
+        }
+        if !record.measured.log.is_empty() {
+            record.measured.log = subfolder.join(&record.measured.log).display().to_string();
+        }
+    }
+
+    /// Returns what was read, or notes the error and returns nothing.
+    fn or_note<T: Default>(&mut self, read: anyhow::Result<T>) -> T {
+        read.unwrap_or_else(|error| {
+            let problem = format!("{error:#}");
+            if !self.runs.unreadable.contains(&problem) {
+                self.runs.unreadable.push(problem);
+            }
+            T::default()
         })
-    };
-    let here = directory.canonicalize().unwrap_or_default();
-    let source =
-        manifest.source.map(|source| directory.join(source).canonicalize().unwrap_or_else(|_| here.clone()));
-    Ok(FollowUp {
-        further,
-        confirmations: manifest.confirmed.into_iter().map(confirmation).collect::<Result<_, _>>()?,
-        partitioned: runs(&directory.join(PARTITIONS))?.into_iter().filter_map(partitioned).collect(),
-        own: folder::build_in(directory).own_values(),
-        tuned: manifest.tuned.as_ref().map(Limits::goal),
-        folder_from_source: source.as_ref().map(|source| relative(&here, source)),
-        source,
-    })
-}
-
-/// Derives the manifest of a search that has none from the verdicts of its checks.
-fn from_checks(directory: &Path, spec: &SweepSpec, searched: &[RunRecord]) -> Manifest {
-    let Some(&limits) = spec.limits.first() else { return Manifest::default() };
-    let checks = tune::stored_checks(directory, searched, limits);
-    let confirmed = checks.iter().filter(|check| check.is_confirmed);
-    Manifest {
-        tuned: (!checks.is_empty()).then_some(limits),
-        confirmed: confirmed
-            .map(|check| Confirmed { check: (&check.folder).into(), scenario: String::new(), limits })
-            .collect(),
-        ..Manifest::default()
     }
 }
 
-/// Returns the file with the patch that gives the source the values of `run`.
-pub fn patch_file(directory: &Path, run: &RunSpec) -> PathBuf {
-    let values =
-        run.values().iter().map(|(name, value)| format!("{name}-{value}")).collect::<Vec<_>>().join("-");
-    let name = match plain_name(&values) {
-        name if name == values.to_lowercase() => name,
-        altered => format!("{altered}-{:08x}", crc32fast::hash(values.as_bytes())),
-    };
-    directory.join(PATCHES).join(format!("{name}.patch"))
+/// Completes the manifest of a `tune` that has stored no result, from the verdicts of its checks.
+fn derive_from_checks(manifest: &mut Manifest, directory: &Path, spec: &SweepSpec, searched: &[RunRecord]) {
+    let Some(&limits) = spec.limits.first() else { return };
+    for check in tune::stored_checks(directory, searched, limits) {
+        manifest.tuned = Some(limits);
+        if check.is_confirmed {
+            manifest.confirm(Confirmed { check: check.folder.into(), scenario: String::new(), limits });
+        }
+    }
 }
 
-/// Writes the patch of each configuration in `records`.
-pub(super) fn write_patches<'a>(
-    directory: &Path,
-    source: &Source,
-    records: impl Iterator<Item = &'a RunRecord>,
-) -> anyhow::Result<()> {
-    let files: BTreeMap<_, _> =
-        records.map(|record| (patch_file(directory, &record.run), &record.run)).collect();
-    let base = source.patch_base()?;
-    for (file, run) in files {
-        let patch = unified_diff(&source.changed_files(&run.values())?, &base)?;
-        let written = fs::create_dir_all(directory.join(PATCHES)).and_then(|()| fs::write(&file, patch));
-        written.with_context(|| format!("cannot write {}", file.display()))?;
-    }
-    Ok(())
-}
-
-/// Formats a patch for `git apply` in the folder `base`.
-fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u8>> {
-    let mut patch = Vec::new();
-    for ChangedFile { path, old, new } in files {
-        patch.extend(format!("--- a/{0}\n+++ b/{0}\n", relative(path, base).display()).bytes());
-        similar::TextDiff::from_lines(*old, &new[..]).unified_diff().to_writer(&mut patch)?;
-    }
-    Ok(patch)
+/// Resolves `source`, which is relative to `directory`. If the source has moved, patches apply in the sweep's folder.
+fn patch_base(directory: &Path, source: &Path) -> PatchBase {
+    let sweep = directory.canonicalize().unwrap_or_default();
+    let source = directory.join(source).canonicalize().unwrap_or_else(|_| sweep.clone());
+    PatchBase { sweep: relative(&sweep, &source), source }
 }

@@ -11,8 +11,11 @@ use bench_test::options::engine::EngineKind;
 use bench_test::options::start_date::StartDate;
 use bench_test::{listing, text};
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
+use crate::campaign::answer;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
+use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
 use crate::record::{ROUTES_FILE, RunRecord, csv_file, distribution};
 use crate::spec::SweepSpec;
@@ -34,6 +37,9 @@ pub const ORIGIN_FILE: &str = "origin.toml";
 pub(super) const EXTENSION_FILE: &str = "extension.toml";
 /// The file that has a digest of each file of the node's source.
 pub(super) const SOURCE_FILE: &str = "source.toml";
+
+/// The file that has the path of `--maelstrom`, for later commands on the sweep.
+pub(super) const MAELSTROM_FILE: &str = "maelstrom.toml";
 
 /// The file that keeps the files of runs out of the user's repository.
 pub(super) const IGNORE_FILE: &str = ".gitignore";
@@ -144,31 +150,13 @@ impl StoredSweep {
 /// If the folder has files that no sweep wrote. The message names up to five of them.
 pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
     let mut others = foreign_files(folder);
+    others.extend(answer::removal::foreign_files(folder));
     for part in parts {
-        if ![CSV_FILE, SPEC_FILE, ORIGIN_FILE].iter().any(|name| part.join(name).is_file()) {
+        if [CSV_FILE, SPEC_FILE, ORIGIN_FILE].iter().any(|name| part.join(name).is_file()) {
+            others.extend(foreign_files_of_part(part));
+        } else {
             others.push(part.clone());
-            continue;
         }
-        others.extend(foreign_files(part));
-        let is_other = |file: &PathBuf| {
-            // `replace_file` may have left a temporary `.new` file.
-            let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let name = name.strip_suffix(".new").unwrap_or(&name);
-            let own = [
-                CSV_FILE,
-                SPEC_FILE,
-                EXTENSION_FILE,
-                ORIGIN_FILE,
-                SOURCE_FILE,
-                IGNORE_FILE,
-                distribution::LATENCIES_FILE,
-                ROUTES_FILE,
-                RUNS_FOLDER,
-                COPY_FOLDER,
-            ];
-            !own.contains(&name)
-        };
-        others.extend(files_in(part).into_iter().filter(is_other));
     }
     others.sort();
     let shown: Vec<String> = others.iter().take(5).map(|file| format!("\n  {}", file.display())).collect();
@@ -180,6 +168,33 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
         if others.len() == 1 { "it" } else { "them" }
     );
     Ok(())
+}
+
+/// Lists the files that no sweep wrote in `part`, a subfolder with a sweep of its own and without reports.
+pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
+    let mut others = foreign_files(part);
+    others.extend(files_in(part).into_iter().filter(|file| !is_named_like_ours(file)));
+    others
+}
+
+fn is_named_like_ours(file: &Path) -> bool {
+    const NAMES: [&str; 12] = [
+        CSV_FILE,
+        ATTEMPTS_FILE,
+        SPEC_FILE,
+        EXTENSION_FILE,
+        ORIGIN_FILE,
+        SOURCE_FILE,
+        MAELSTROM_FILE,
+        IGNORE_FILE,
+        distribution::LATENCIES_FILE,
+        ROUTES_FILE,
+        RUNS_FOLDER,
+        COPY_FOLDER,
+    ];
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    // `replace_file` may have left a temporary `.new` file.
+    NAMES.contains(&name.strip_suffix(".new").unwrap_or(&name))
 }
 
 /// Lists the entries of a folder, except `.DS_Store` and the like. Empty if the folder is missing or unreadable.
@@ -200,6 +215,10 @@ fn foreign_files(folder: &Path) -> Vec<PathBuf> {
     if !folder.join(SPEC_FILE).exists() && !csv_file::may_be_one(&folder.join(CSV_FILE)) {
         let tables = [CSV_FILE, distribution::LATENCIES_FILE].map(|name| folder.join(name));
         others.extend(tables.into_iter().filter(|file| file.exists()));
+    }
+    let attempts = folder.join(ATTEMPTS_FILE);
+    if attempts.exists() && !super::replaced::is_ours(&attempts) {
+        others.push(attempts);
     }
     others
 }
@@ -270,6 +289,26 @@ pub fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
 #[doc(hidden)]
 pub fn build_in(folder: &Path) -> Build {
     description_in(folder).ok().flatten().unwrap_or_default().build
+}
+
+#[derive(Serialize, Deserialize)]
+struct MaelstromFile {
+    path: PathBuf,
+}
+
+/// Returns the Maelstrom that `--maelstrom` named for the sweep in `folder`, if it is on this machine.
+#[doc(hidden)]
+pub fn maelstrom_in(folder: &Path) -> Option<PathBuf> {
+    let MaelstromFile { path } = read_toml(&folder.join(MAELSTROM_FILE)).ok()??;
+    path.exists().then_some(path)
+}
+
+pub(super) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()> {
+    let path = std::path::absolute(given)?;
+    if maelstrom_in(folder).as_ref() == Some(&path) {
+        return Ok(());
+    }
+    replace_file(&folder.join(MAELSTROM_FILE), &toml::to_string(&MaelstromFile { path })?)
 }
 
 /// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.

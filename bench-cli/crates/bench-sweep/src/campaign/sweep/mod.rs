@@ -13,6 +13,7 @@ mod options;
 pub mod origin;
 mod prepared;
 mod recorder;
+pub(crate) mod replaced;
 mod resume;
 mod scheduler;
 mod space;

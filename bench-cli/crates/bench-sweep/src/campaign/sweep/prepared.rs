@@ -15,7 +15,8 @@ use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
     resume,
 };
-use crate::campaign::answer::manifest;
+use crate::campaign::answer::removal;
+use crate::engine::Backend;
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
@@ -192,7 +193,8 @@ impl Prepared {
         let left_over = orphans::end(directory);
         let mut warnings: Vec<String> = torn.into_iter().chain(left_over).collect();
         if replace {
-            manifest::remove(directory)?;
+            removal::remove(directory)?;
+            super::replaced::remove(directory)?;
         }
         if replace && runs.exists() {
             fs::remove_dir_all(&runs).with_context(|| format!("cannot remove {}", runs.display()))?;
@@ -234,6 +236,11 @@ impl Prepared {
         if spec.backend().spawns_process() && !directory.join(IGNORE_FILE).exists() {
             // The sweep does not need it, so a full disk is no error here.
             let _ = fs::write(directory.join(IGNORE_FILE), format!("/{RUNS_FOLDER}/\n"));
+        }
+        if let Some(maelstrom) = &options.programs.maelstrom
+            && spec.backend() == Backend::Maelstrom
+        {
+            folder::write_maelstrom(directory, maelstrom)?;
         }
         if let Some(asked) = &work.extension {
             extension::write(directory, asked)?;

@@ -14,11 +14,15 @@ use bench_test::page::RunPage;
 use super::scheduler::{Completed, Events, Job};
 use super::stopping::{Futility, StoppingRule};
 use super::{Event, Observer, Options, VERSION, space};
+use super::{ensure_not_rebuilt, kept_node, replaced};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
+use crate::record::Status;
+use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::{Measured, Outcome, RunRecord};
+use crate::spec::Node;
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
@@ -59,14 +63,46 @@ impl<O: Observer> Events for Recorder<'_, O> {
         self.options.kept_node.was_one_build(index, is_ok)
     }
 
+    fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
+        if !self.saved.contains(&index) && self.tried[index] == 0 {
+            return Ok(());
+        }
+        let log = self.log_in(&job.directory);
+        let failed = self.records.iter().position(|record| !record.is_ok() && record.measured.log == log);
+        if let Some(failed) = failed
+            && job.directory.exists()
+        {
+            self.records[failed].measured.log = self.log_in(&replaced::set_aside(&job.directory)?);
+            self.csv.rewrite(&self.records)?;
+        }
+        Ok(())
+    }
+
+    fn discarded(
+        &mut self,
+        index: usize,
+        job: &Job,
+        completed: &Completed,
+        reason: RetryReason,
+    ) -> anyhow::Result<()> {
+        let mut measured = self.measured(job, completed);
+        measured.attempts += self.tried[index];
+        if measured.status != Status::Ok && self.options.keep.keeps(measured.status) && job.directory.exists()
+        {
+            measured.log = self.log_in(&replaced::set_aside(&job.directory)?);
+        }
+        let record = RunRecord { run: job.run.clone(), measured };
+        replaced::store(&self.options.directory, vec![Replaced { record, reason }])?;
+        self.observer.on(Event::Abandoned(index))
+    }
+
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
         let leaves_files = job.run.backend().spawns_process();
         let kept = !leaves_files || self.options.keep.keeps(completed.finished.outcome.status());
         let mut measured = self.measured(job, completed);
         measured.attempts += self.tried[index];
         if leaves_files && kept {
-            let log = job.directory.strip_prefix(&self.options.directory).unwrap_or(&job.directory);
-            measured.log = log.join(LOG_FILE).display().to_string();
+            measured.log = self.log_in(&job.directory);
         }
         let record = RunRecord { run: job.run.clone(), measured };
         if kept && !record.is_ok() && record.metrics().is_some() {
@@ -92,8 +128,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
         if !replaces {
             self.csv.append(&record)?;
         } else {
-            let identity = record.run.identity();
-            self.records.retain(|other| other.run.identity() != identity);
+            self.retire_row(job, completed.retries)?;
         }
         self.records.push(record);
         if replaces {
@@ -119,6 +154,44 @@ impl<O: Observer> Events for Recorder<'_, O> {
 }
 
 impl<O: Observer> Recorder<'_, O> {
+    /// Returns the path of the log in a run's `directory`, from the sweep's folder.
+    fn log_in(&self, directory: &Path) -> String {
+        let directory = directory.strip_prefix(&self.options.directory).unwrap_or(directory);
+        directory.join(LOG_FILE).display().to_string()
+    }
+
+    /// Moves the row of `job` to `attempts.csv`. Without a `reason` of the scheduler, the sweep was resumed.
+    fn retire_row(&mut self, job: &Job, reason: Option<RetryReason>) -> anyhow::Result<()> {
+        let identity = job.run.identity();
+        let rows: Vec<RunRecord> =
+            self.records.extract_if(.., |row| row.run.identity() == identity).collect();
+        let mut retired = Vec::new();
+        for mut record in rows {
+            if record.is_ok() {
+                // The new attempt has overwritten its files.
+                record.measured.log.clear();
+            }
+            let reason = reason.unwrap_or_else(|| self.reason_on_resuming(&record, job));
+            retired.push(Replaced { record, reason });
+        }
+        replaced::store(&self.options.directory, retired)
+    }
+
+    fn reason_on_resuming(&self, earlier: &RunRecord, job: &Job) -> RetryReason {
+        // The programs of a source are built anew from files that must not change.
+        let is_users_program = job.run.node != Node::Bundled && self.options.kept_node.source().is_none();
+        let program = kept_node::script(&job.node).unwrap_or_else(|| job.node.bin.clone());
+        if !earlier.is_result() {
+            RetryReason::NoResult
+        } else if is_users_program
+            && ensure_not_rebuilt(&program, std::slice::from_ref(earlier), false).is_err()
+        {
+            RetryReason::Rebuilt
+        } else {
+            RetryReason::Requested
+        }
+    }
+
     /// Warns if the remaining runs would fill the disk, assuming that each writes as much as the run in
     /// `directory`. A node's logs can be far larger than was estimated before the sweep.
     fn check_space(&mut self, directory: &Path) -> anyhow::Result<()> {

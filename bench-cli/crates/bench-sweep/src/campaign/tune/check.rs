@@ -7,8 +7,10 @@ use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict};
-use crate::analysis::{Advice, MetricDef, Series, Warning};
+use crate::analysis::passing::{Judgement, NextRun, judge};
+use crate::analysis::{Advice, Series, Warning};
 use crate::campaign::answer::manifest::Manifest;
+use crate::campaign::sweep::SweepResult;
 use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
 use crate::spec::file::SPEC_FILE;
@@ -29,71 +31,47 @@ pub(super) enum Check {
 impl Tuner<'_> {
     /// Checks the leader by running it with fresh seeds on the engine that the user asked for.
     pub(super) fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
-        let candidate = self.race.candidates[leader].clone();
-        let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
+        let Some(predicted) = &self.race.candidates[leader].assessed else { return Ok(Check::Refuted) };
+        let name = if self.race.follows_grid { self.name(leader) } else { describe(predicted) };
         self.report(0, Some(leader), observer)?;
-        let name = if self.race.follows_grid { self.name(leader) } else { describe(found) };
         observer.on(Event::Noted(&format!("check: {name}")))?;
-        let mut sweep =
-            self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
-        sweep.engine = self.spec.sweep.engine;
-        // Use seeds that differ from those of the race and of earlier checks.
-        let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
-        sweep.seed = sweep.seed.wrapping_sub(earlier);
-        let options =
-            Options { directory: check_folder(&self.options.directory, &sweep)?, ..self.options.clone() };
-        let limits = self.spec.limits;
-        let keep = |records: &[RunRecord]| are_within(&limits, records);
-        // Start with a few runs and keep doubling, since a bad configuration usually fails early.
-        let all = sweep.grid.repetitions;
-        sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
-        let is_other_engine = sweep.engine != self.outlook.engine;
-        let each = self
-            .run_duration(candidate.records.iter())
-            .or_else(|| self.run_duration(self.race.records()))
-            .filter(|_| !is_other_engine);
-        let observer = &mut Measured { observer, each };
-        let mut ended = sweep::run(&sweep, &options, observer)?;
-        while sweep.grid.repetitions < all && !ended.stopped && keep(&ended.records) {
-            sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
-            ended = sweep::run(&sweep, &options, observer)?;
-        }
-        // A candidate with headroom must keep it. Any other needs a verdict, and so more runs if it is close to a limit.
-        let had_headroom = self.race.is_safe(leader);
-        let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
-        let is_unclear = |records: &[RunRecord]| {
-            are_within(&limits, records)
-                && assess(records, limits).is_some_and(|one| one.verdict == Verdict::Unclear)
-        };
-        while !had_headroom && sweep.grid.repetitions < most && !ended.stopped && is_unclear(&ended.records) {
-            sweep.grid.repetitions = most.min(sweep.grid.repetitions + FIRST_CHECK_RUNS);
-            ended = sweep::run(&sweep, &options, observer)?;
-        }
+        let had_headroom = self.race.has_headroom(leader);
+        let mut sweep = self.check_spec(leader);
+        let ended = self.run_check(leader, &mut sweep, observer)?;
         if ended.stopped {
             return Ok(Check::Interrupted);
         }
-        let is_cut = ended.records.len() < sweep.grid.repetitions as usize;
-        for warning in Warning::timing(&Series::group(&ended.records)) {
+        let fresh = ended.records;
+        for warning in Warning::timing(&Series::group(&fresh)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
-        let assessed = assess(&ended.records, limits);
-        let assessed = assessed.map(|one| named_as_searched(one, self.race.records(), &ended.records[0]));
-        let missed = self.missed_by(&ended.records);
-        let is_undecided = is_cut && (ended.records.is_empty() || keep(&ended.records));
-        self.race.checked += ended.records.len();
-        let has_headroom = self.race.take_fresh(leader, &ended.records) && !is_cut;
-        self.checks.push(ended.records);
-        let Some(assessed) = assessed else {
-            return Ok(if is_undecided { Check::Unfinished } else { Check::Refuted });
+        self.race.take_fresh(leader, &fresh);
+        self.checks.push(fresh.clone());
+
+        let limits = self.spec.limits;
+        let is_cut = fresh.len() < sweep.grid.repetitions as usize;
+        let Some(assessed) = assess(&fresh, limits) else {
+            return Ok(if is_cut { Check::Unfinished } else { Check::Refuted });
         };
-        if has_headroom || !had_headroom && assessed.verdict == Verdict::Pass {
-            let assessed = Assessed { verdict: Verdict::Pass, ..assessed };
+        // A candidate that was chosen for its headroom must keep it. Any other needs its prediction interval.
+        let next_run = if self.race.has_headroom(leader) && !is_cut {
+            NextRun::Within
+        } else if had_headroom {
+            NextRun::Unknown
+        } else {
+            NextRun::from(assessed.verdict)
+        };
+        let judgement = judge_results(&limits, &fresh, next_run);
+        let assessed = named_as_searched(assessed, self.race.records(), &fresh[0]);
+        if judgement == Judgement::Passed {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
-            return Ok(Check::Confirmed(Box::new(Recommendation { configuration: assessed, sweep })));
+            let configuration = Assessed { verdict: judgement.verdict(), ..assessed };
+            return Ok(Check::Confirmed(Box::new(Recommendation { configuration, sweep })));
         }
-        if is_undecided {
+        if is_cut && judgement.is_within_limits() {
             return Ok(Check::Unfinished);
         }
+        let missed = largest_miss(&limits, &fresh);
         let why = if missed > 0.0 { "a run missed a limit" } else { "it is too close to a limit" };
         observer
             .on(Event::Noted(&format!("the check does not confirm {}: {why}", assessed.configuration())))?;
@@ -101,17 +79,51 @@ impl Tuner<'_> {
         Ok(Check::Refuted)
     }
 
-    /// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run
-    /// failed.
-    fn missed_by(&self, records: &[RunRecord]) -> f64 {
-        let over = |record: &RunRecord| {
-            let ratio = |(metric, limit): (&MetricDef, f64)| {
-                metric.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
-            };
-            let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
-            self.spec.limits.goal().bounds.into_iter().map(ratio).fold(failed, f64::max)
+    /// Returns a sweep of the leader alone, whose seeds differ from those of the race and of earlier checks.
+    fn check_spec(&self, leader: usize) -> SweepSpec {
+        let point = &self.race.candidates[leader].point;
+        let mut sweep = self.race.space.sweep_of(std::iter::once(point), self.spec.sweep.grid.repetitions);
+        sweep.engine = self.spec.sweep.engine;
+        let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
+        sweep.seed = sweep.seed.wrapping_sub(earlier);
+        sweep
+    }
+
+    /// Executes the check `sweep`, and sets its repetitions to the number of runs that were asked for in the end.
+    fn run_check(
+        &mut self,
+        leader: usize,
+        sweep: &mut SweepSpec,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<SweepResult> {
+        let limits = self.spec.limits;
+        let options =
+            Options { directory: check_folder(&self.options.directory, sweep)?, ..self.options.clone() };
+        let each = if sweep.engine == self.outlook.engine {
+            self.run_duration(self.race.candidates[leader].records.iter())
+                .or_else(|| self.run_duration(self.race.records()))
+        } else {
+            None
         };
-        records.iter().filter(|record| record.is_result()).map(over).fold(0.0, f64::max)
+        let observer = &mut Measured { observer, each };
+        // Start with a few runs and keep doubling, since a bad configuration usually fails early.
+        let planned = sweep.grid.repetitions;
+        sweep.grid.repetitions = planned.min(FIRST_CHECK_RUNS);
+        let mut ended = sweep::run(sweep, &options, observer)?;
+        while sweep.grid.repetitions < planned && !ended.stopped && are_within(&limits, &ended.records) {
+            sweep.grid.repetitions = planned.min(2 * sweep.grid.repetitions);
+            ended = sweep::run(sweep, &options, observer)?;
+        }
+        if self.race.has_headroom(leader) {
+            return Ok(ended);
+        }
+        // Close to a limit, a prediction interval needs more runs.
+        let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
+        while sweep.grid.repetitions < most && !ended.stopped && needs_more_runs(&limits, &ended.records) {
+            sweep.grid.repetitions = most.min(sweep.grid.repetitions + FIRST_CHECK_RUNS);
+            ended = sweep::run(sweep, &options, observer)?;
+        }
+        Ok(ended)
     }
 }
 
@@ -137,26 +149,51 @@ pub(crate) fn check_folder(directory: &Path, sweep: &SweepSpec) -> anyhow::Resul
     Ok(directory.join(folder_name(used.len() as u32 + 1)))
 }
 
-/// Returns whether there is evidence, and all of it meets the limits.
+/// Judges those of `records` that say something about the node. Further runs take the place of the others.
+fn judge_results(limits: &Limits, records: &[RunRecord], next_run: NextRun) -> Judgement {
+    let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
+    judge(limits, &results, next_run)
+}
+
 fn are_within(limits: &Limits, records: &[RunRecord]) -> bool {
-    let evidence = limits.evidence(records);
-    !evidence.is_empty() && evidence.iter().all(|record| limits.are_met_by(record))
+    judge_results(limits, records, NextRun::Unknown).is_within_limits()
+}
+
+fn needs_more_runs(limits: &Limits, records: &[RunRecord]) -> bool {
+    are_within(limits, records)
+        && assess(records, *limits).is_some_and(|assessed| assessed.verdict == Verdict::Unclear)
+}
+
+/// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run failed or lacks
+/// a limited metric.
+fn largest_miss(limits: &Limits, records: &[RunRecord]) -> f64 {
+    let mut largest = 0.0_f64;
+    for record in records.iter().filter(|record| record.is_result()) {
+        if !record.is_ok() {
+            return f64::INFINITY;
+        }
+        for (metric, limit) in limits.goal().bounds {
+            largest = largest.max(metric.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0));
+        }
+    }
+    largest
 }
 
 /// Assesses whether a configuration meets the limits. Only the runs of its check count: those of the search made it
 /// the winner, and so are luckier than the next run.
-fn assess(checked: &[RunRecord], limits: Limits) -> Option<Assessed> {
+pub(super) fn assess(checked: &[RunRecord], limits: Limits) -> Option<Assessed> {
     Advice::on(&Series::group(checked), limits).assessed.into_iter().next()
 }
 
 /// Names the configuration of a check by the parameters that varied in the search.
-fn named_as_searched<'a>(
+pub(super) fn named_as_searched<'a>(
     assessed: Assessed,
     searched: impl Iterator<Item = &'a RunRecord>,
     checked: &'a RunRecord,
 ) -> Assessed {
     let searched = searched.map(|record| &record.run).filter(|run| run.engine == checked.run.engine);
-    let (run, names) = (&checked.run, Names::among(searched.chain([&checked.run]).collect::<Vec<_>>()));
+    let run = &checked.run;
+    let names = Names::among(searched.chain([run]).collect::<Vec<_>>());
     let x = names.axis.number(run).unwrap_or(assessed.x);
     Assessed { series: names.series(run), x, label: names.axis.label(run), ..assessed }
 }
@@ -186,6 +223,12 @@ pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -
         Some(StoredCheck { folder, configuration, is_confirmed })
     };
     folders.filter_map(read).collect()
+}
+
+/// Lists the folders of the checks that have confirmed a configuration of the search in `directory`, oldest first.
+pub(super) fn confirmed_folders(directory: &Path, limits: Limits) -> Vec<PathBuf> {
+    let checks = stored_checks(directory, &[], limits);
+    checks.iter().filter(|check| check.is_confirmed).map(|check| directory.join(&check.folder)).collect()
 }
 
 pub(super) fn folder_name(number: u32) -> String {

@@ -18,11 +18,13 @@
 //! | `reuse` | starts from the runs of an earlier sweep |
 //! | `progress` | reports the runs so far and the best result |
 //! | `check` | confirms or refutes the leader |
+//! | `confirmed` | keeps what an earlier command has confirmed, until something better is |
 //! | `edge` | notices a winner at the end of its range |
 //! | `budget` | tracks the runs or time that remain |
 
 mod budget;
 mod check;
+mod confirmed;
 mod edge;
 mod progress;
 mod race;
@@ -33,6 +35,7 @@ mod space;
 
 use std::collections::HashSet;
 use std::num::NonZeroUsize;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
@@ -45,6 +48,7 @@ pub use self::budget::Budget;
 use self::check::Check;
 pub use self::check::{StoredCheck, stored_checks};
 pub(super) use self::check::{check_folder, check_folders};
+use self::confirmed::ConfirmedBefore;
 #[doc(hidden)]
 pub use self::edge::Edge;
 use self::race::{Cost, Race};
@@ -232,6 +236,9 @@ fn search(
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
     let mut search = Tuner::new(spec, whole, options)?;
+    if search.resumes() {
+        search.recall(&check::confirmed_folders(&options.directory, spec.limits))?;
+    }
     if let Some(given) = given {
         search.reuse(given, observer)?;
     }
@@ -241,38 +248,50 @@ fn search(
     finish(search, observer)
 }
 
-/// Continues from the runs of a `grid` along the batch timeout, and beyond the grid if it `is_open`.
+/// What a search after a grid starts from.
+pub(super) struct Start<'a> {
+    pub grid: &'a Grid,
+    /// The runs of the grid, and of the source as it is written.
+    pub runs: &'a [RunRecord],
+    /// Whether the search may try batch timeouts beyond the grid's.
+    pub is_open: bool,
+    /// The folders of the checks that have confirmed a configuration, oldest first.
+    pub confirmed: &'a [PathBuf],
+}
+
+/// Continues from the runs of a grid along the batch timeout.
 pub(super) fn follow_line(
     spec: &TuneSpec,
-    (whole, grid): (&Grid, &[RunRecord]),
-    is_open: bool,
+    start: &Start<'_>,
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
-    let mut search = Tuner::new(spec, whole, options)?;
-    search.race.space.is_open = is_open;
-    search.follow(grid)?;
+    let mut search = Tuner::new(spec, start.grid, options)?;
+    search.race.space.is_open = start.is_open;
+    search.recall(start.confirmed)?;
+    search.follow(start.runs)?;
     finish(search, observer)
 }
 
 /// Races and checks in turn, until a check confirms the leader.
 fn finish(mut search: Tuner<'_>, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
     let mut ending = search.race(observer)?;
-    let mut recommended = None;
+    let mut confirmed = None;
     while ending != Ending::Interrupted && search.checks.len() < MAX_CHECKS {
-        // A small budget may end the race before any candidate has a verdict. The check then gives one.
-        let unproven = || search.race.best_so_far().filter(|_| ending == Ending::Budget);
-        let Some(leader) = search.race.leader().or_else(unproven) else { break };
+        let Some(leader) = search.next_to_check(ending) else { break };
         if search.unspent(0) == 0 {
             ending = Ending::Budget;
             break;
         }
         match search.check(leader, observer)? {
-            Check::Confirmed(one) => {
-                recommended = Some(*one);
+            Check::Confirmed(recommendation) => {
+                confirmed = Some(*recommendation);
                 break;
             }
-            Check::Refuted => ending = search.race(observer)?,
+            Check::Refuted => {
+                search.after_refutation(leader);
+                ending = search.race(observer)?;
+            }
             Check::Unfinished => {
                 ending = Ending::Budget;
                 break;
@@ -281,7 +300,7 @@ fn finish(mut search: Tuner<'_>, observer: &mut impl Observer) -> anyhow::Result
         }
     }
     Ok(TuneResult {
-        recommended,
+        recommended: confirmed.or_else(|| search.still_confirmed()),
         ending,
         tried: search.race.candidates.len(),
         checks: search.checks.iter().map(Vec::len).sum(),
@@ -311,6 +330,7 @@ struct Tuner<'a> {
     reused: HashSet<RunSpec>,
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
+    confirmed_before: Option<ConfirmedBefore>,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
@@ -330,8 +350,19 @@ impl<'a> Tuner<'a> {
             has_begun: false,
             reused: HashSet::new(),
             checks: Vec::new(),
+            confirmed_before: None,
             ends: None,
         })
+    }
+
+    /// Returns the index of the candidate to check, after the race has ended as `ending` says.
+    fn next_to_check(&self, ending: Ending) -> Option<usize> {
+        let leader = match ending {
+            // A small budget may end the race before any candidate has a verdict. The check then gives one.
+            Ending::Budget => self.race.best_so_far()?,
+            Ending::Settled | Ending::Interrupted => self.race.leader()?,
+        };
+        self.is_worth_a_check(leader).then_some(leader)
     }
 
     /// Returns whether the records in the folder are kept, as opposed to replaced.

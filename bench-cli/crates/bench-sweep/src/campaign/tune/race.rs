@@ -36,11 +36,12 @@ use std::collections::hash_map::Entry;
 use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
-use crate::analysis::advice::{Assessed, Verdict};
+use crate::analysis::advice::Assessed;
+use crate::analysis::passing::{Judgement, NextRun, judge};
 use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
-use crate::spec::Limits;
 use crate::spec::run::ConfigurationId;
+use crate::spec::{Limits, RunSpec};
 use crate::stats::distribution::t_quantile;
 use crate::stats::groups::Groups;
 use crate::stats::least_squares::CONFIDENCE;
@@ -103,6 +104,8 @@ pub(super) struct Race {
     pub reused: usize,
     /// The number of runs spent on checks.
     pub checked: usize,
+    /// The runs that refuted checks have added to the usual number of runs.
+    extra_runs: usize,
     /// Whether the race continues a whole grid, and so only moves the batch timeout.
     pub follows_grid: bool,
 }
@@ -132,6 +135,7 @@ impl Race {
             cost,
             reused: 0,
             checked: 0,
+            extra_runs: 0,
             follows_grid: false,
         }
     }
@@ -181,14 +185,18 @@ impl Race {
         self.update_loads();
     }
 
-    /// Adds the runs of a candidate's check. Returns whether they all meet the limits, and leave enough headroom.
-    pub(super) fn take_fresh(&mut self, index: usize, records: &[RunRecord]) -> bool {
-        if self.cost == Cost::Milliseconds {
-            return false;
+    /// Adds the runs of a candidate's check. In process, a check stands by itself, so its runs are only counted.
+    pub(super) fn take_fresh(&mut self, index: usize, records: &[RunRecord]) {
+        self.checked += records.len();
+        if self.cost == Cost::Seconds {
+            self.candidates[index].fresh = records.to_vec();
+            self.update_loads();
         }
-        self.candidates[index].fresh = records.to_vec();
-        self.update_loads();
-        self.is_safe(index) && self.limits.evidence(records).len() > 1
+    }
+
+    /// Finds the candidate with the configuration of `run`.
+    pub(super) fn index_of(&self, run: &RunSpec) -> Option<usize> {
+        self.indices.get(&run.configuration()).copied()
     }
 
     /// Assesses every candidate that has runs. Returns each assessment with its candidate's index.
@@ -223,23 +231,25 @@ impl Race {
     }
 
     /// Returns a candidate's mean value of the metric to minimise, or infinity if there is no measurement.
-    fn score(&self, index: usize) -> f64 {
+    pub(super) fn score(&self, index: usize) -> f64 {
         self.mean(index).unwrap_or(f64::INFINITY)
     }
 
-    /// Returns whether a candidate can no longer meet the limits reliably.
-    fn is_out(&self, index: usize) -> bool {
-        let one = &self.candidates[index];
-        one.is_refuted
-            || one.assessed.as_ref().is_some_and(|assessed| assessed.verdict == Verdict::Fail)
-            || self.evidence(index).iter().any(|record| !self.limits.are_met_by(record))
+    /// Judges a candidate by its runs in the race and in its checks.
+    fn judgement(&self, index: usize) -> Judgement {
+        let Candidate { records, fresh, assessed, .. } = &self.candidates[index];
+        let results: Vec<&RunRecord> = records.iter().chain(fresh).filter(|run| run.is_result()).collect();
+        let next_run = assessed.as_ref().map_or(NextRun::Unknown, |assessed| assessed.verdict.into());
+        judge(&self.limits, &results, next_run)
     }
 
-    /// Returns whether a candidate reliably meets the limits. This takes at least two runs of its own.
-    fn meets(&self, index: usize) -> bool {
-        let one = &self.candidates[index];
-        let meets = one.assessed.as_ref().is_some_and(|assessed| assessed.verdict == Verdict::Pass);
-        meets && one.records.len() > 1 && !self.is_out(index)
+    /// Returns whether a candidate can no longer pass.
+    fn is_out(&self, index: usize) -> bool {
+        self.candidates[index].is_refuted || self.judgement(index).is_ruled_out()
+    }
+
+    fn passes(&self, index: usize) -> bool {
+        !self.candidates[index].is_refuted && self.judgement(index) == Judgement::Passed
     }
 
     /// Returns whether the candidate at `index` is significantly worse than `leader`.
@@ -266,7 +276,7 @@ impl Race {
     /// Returns the index of the candidate to check: the best one that reliably meets the limits.
     pub(super) fn leader(&self) -> Option<usize> {
         match self.cost {
-            Cost::Milliseconds => self.ranked(|index| self.meets(index)).first().copied(),
+            Cost::Milliseconds => self.ranked(|index| self.passes(index)).first().copied(),
             Cost::Seconds => self.incumbent().or_else(|| self.safest()),
         }
     }

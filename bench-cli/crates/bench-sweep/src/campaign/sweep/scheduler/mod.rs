@@ -26,6 +26,7 @@ use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
 use crate::preflight::machine;
+use crate::record::attempts::RetryReason;
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::children_cpu;
@@ -47,6 +48,8 @@ pub(super) struct Completed {
     pub attempts: u32,
     /// Whether the machine was too busy to deliver the run's messages on time.
     pub is_late: bool,
+    /// Why the scheduler has repeated the run, if this attempt replaces one that it had completed.
+    pub retries: Option<RetryReason>,
 }
 
 /// A run that is to be executed.
@@ -74,6 +77,16 @@ pub(super) trait Events {
 
     /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
     fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool;
+
+    /// Moves the files of a failed attempt out of the way of the next, which is about to start.
+    fn keep_failed_files(&mut self, _index: usize, _job: &Job) -> anyhow::Result<()> {
+        Ok(())
+    }
+
+    /// Handles an attempt that says nothing about the node, and is repeated.
+    fn discarded(&mut self, index: usize, _: &Job, _: &Completed, _: RetryReason) -> anyhow::Result<()> {
+        self.on(Event::Abandoned(index))
+    }
 
     /// Handles a finished run, which may replace an earlier attempt. No new run starts until this returns.
     ///
@@ -210,10 +223,7 @@ impl<E: Execute> Scheduler<'_, E> {
         job: &Job,
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
-        if repeats == Some(Symptom::Failed) {
-            // If the failure is a rare bug, its files are all that shows it.
-            let _ = fs::rename(&job.directory, first_attempt(job));
-        }
+        events.keep_failed_files(index, job)?;
         let node = events.node(index, job)?;
         let request = prepare(job, node, self.schedule, self.engine.as_ref())?;
         let is_held = self.pacing.has_waves && self.pacing.size().get() > 1;
@@ -276,22 +286,33 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let is_late = finished.timer_p99.is_some_and(|p99| is_late(&job.run, p99));
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
-        if (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
-            log::warn!("run {} starts again after attempt {attempts}: {reason}", job.name);
-            self.queue.push_back((started.index, started.repeats));
-            return events.on(Event::Abandoned(started.index));
-        }
+        let is_transient = finished.outcome.is_transient();
         let symptom = match status {
-            Status::Ok => finished.timer_p99.filter(|_| is_late).map(Symptom::Late),
+            Status::Ok if is_late => finished.timer_p99.map(Symptom::Late),
+            Status::Ok => None,
             _ if finished.is_slow_start => Some(Symptom::SlowStart),
-            _ => Some(Symptom::Failed).filter(|_| !finished.outcome.is_transient()),
+            _ if is_transient => None,
+            _ => Some(Symptom::Failed),
         };
-        let duration = started.clock.elapsed();
-        events.completed(
-            started.index,
-            job,
-            &Completed { finished, started_at: started.at, duration, attempts, is_late },
-        )?;
+        let completed = Completed {
+            finished,
+            started_at: started.at,
+            duration: started.clock.elapsed(),
+            attempts,
+            is_late,
+            retries: started.repeats.map(Symptom::retry_reason),
+        };
+        if (is_transient || is_mixed) && attempts < MAX_ATTEMPTS {
+            log::warn!(
+                "run {} starts again after attempt {attempts}: {}",
+                job.name,
+                completed.finished.outcome.reason()
+            );
+            self.queue.push_back((started.index, started.repeats));
+            let reason = if is_mixed { RetryReason::Rebuilt } else { RetryReason::NoResult };
+            return events.discarded(started.index, job, &completed, reason);
+        }
+        events.completed(started.index, job, &completed)?;
         self.count_usage(job, status, events)?;
         if started.repeats == Some(Symptom::Failed) {
             self.tried_alone(job, status, events)?;
@@ -319,15 +340,13 @@ impl<E: Execute> Scheduler<'_, E> {
     /// Keeps all further runs apart, if one has failed only beside others.
     fn tried_alone(&mut self, job: &Job, status: Status, events: &mut impl Events) -> anyhow::Result<()> {
         if status != Status::Ok {
-            let _ = fs::remove_dir_all(first_attempt(job));
             return Ok(());
         }
         while self.pacing.slow_down() {}
         events.on(Event::Warned(&format!(
             "warning: {} passed alone, so runs stay apart from now on. Unless your nodes share a file or a port, \
-             they may have a rare bug: see {}",
-            job.name,
-            first_attempt(job).display()
+             they may have a rare bug",
+            job.name
         )))
     }
 
@@ -397,13 +416,6 @@ impl Drop for Hold {
     fn drop(&mut self) {
         let _ = fs::remove_file(&self.0);
     }
-}
-
-/// Returns where the files of a failed attempt are kept while the run is tried alone.
-fn first_attempt(job: &Job) -> PathBuf {
-    let mut path = job.directory.clone().into_os_string();
-    path.push("-failed");
-    path.into()
 }
 
 /// Creates an empty directory for the run if it needs one, and builds the request for the engine.

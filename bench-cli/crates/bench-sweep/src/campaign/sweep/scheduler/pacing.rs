@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::jobs::{Jobs, affordable};
 use crate::engine::Phase;
+use crate::record::attempts::RetryReason;
 
 /// A run in progress.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +29,16 @@ pub(super) enum Symptom {
     SlowStart,
     /// The nodes of two runs may have shared a file or a port.
     Failed,
+}
+
+impl Symptom {
+    pub(super) fn retry_reason(self) -> RetryReason {
+        match self {
+            Symptom::Late(_) => RetryReason::Late,
+            Symptom::SlowStart => RetryReason::SlowStart,
+            Symptom::Failed => RetryReason::FailedBesideOthers,
+        }
+    }
 }
 
 /// The pace of a sweep. The sweeps of one search pass it on.

@@ -42,7 +42,7 @@ impl Race {
         let points = match self.incumbent() {
             _ if self.is_overdue() || unproven.is_some() && left < needed as usize => Vec::new(),
             Some(incumbent) => self.improvements(incumbent),
-            None => self.rescues(),
+            None => self.first_passes(),
         };
         match unproven {
             _ if !points.is_empty() => Next::Try(points),
@@ -58,9 +58,10 @@ impl Race {
 
     /// Returns the best candidate that is expected to meet the limits. The source's own values win a tie.
     pub(super) fn incumbent(&self) -> Option<usize> {
-        let own = self.ranked(|index| self.is_safe(index) && self.is_own(index)).first().copied();
-        let safe =
-            self.ranked(|index| self.is_safe(index) && own.is_none_or(|own| !self.is_lucky(index, own)));
+        let own = self.ranked(|index| self.has_headroom(index) && self.is_own(index)).first().copied();
+        let safe = self.ranked(|index| {
+            self.has_headroom(index) && own.is_none_or(|own| !self.wins_by_noise(index, own))
+        });
         let best = *safe.first()?;
         let is_as_good =
             |&own: &usize| self.is_own(own) && self.score(own) * (1.0 - MIN_GAIN) <= self.score(best);
@@ -68,7 +69,7 @@ impl Race {
     }
 
     /// Returns whether only noise can make a candidate beat `own`: a shorter batch timeout should need more messages.
-    fn is_lucky(&self, index: usize, own: usize) -> bool {
+    fn wins_by_noise(&self, index: usize, own: usize) -> bool {
         let is_shorter = |axis| {
             self.value(axis, index) < self.value(axis, own)
                 && self.lines(axis).iter().any(|line| line.contains(&index) && line.contains(&own))
@@ -82,13 +83,19 @@ impl Race {
         self.candidates[index].records.len() as u32
     }
 
+    /// Allows the runs to look for the limit again, below the candidate whose check has failed. Without them, the search
+    /// would fall back to whatever it had tried before, however far away.
+    pub(in crate::campaign::tune) fn extend_after_refutation(&mut self, refuted: usize) {
+        self.extra_runs += self.candidates[refuted].fresh.len() + MIN_RUNS as usize;
+    }
+
     fn is_overdue(&self) -> bool {
         let most = if self.follows_grid {
             MAX_RUNS_AFTER_GRID
         } else {
             MAX_RUNS * self.space.dimensions().max(1).pow(2)
         };
-        self.records().count() - self.reused + self.checked >= most
+        self.records().count() - self.reused + self.checked >= most + self.extra_runs
     }
 
     /// Returns the lines along which the search may move, each with its axis.
@@ -109,7 +116,7 @@ impl Race {
     }
 
     /// Returns new configurations that may meet the limits, while no candidate is expected to.
-    fn rescues(&self) -> Vec<Configuration> {
+    fn first_passes(&self) -> Vec<Configuration> {
         let mut scored = Vec::new();
         for (axis, line) in self.open_lines() {
             scored.extend(self.extrapolations(axis, &line));
@@ -173,7 +180,7 @@ impl Race {
     fn boundary(&self, axis: usize, from: usize, to: usize) -> Option<(f64, Configuration)> {
         /// A rise from a load below this may be a sudden jump, which interpolation would approach very slowly.
         const FAR: f64 = 0.8;
-        if !self.is_safe(from) || self.is_safe(to) || self.gap(axis, from, to).abs() < MIN_GAIN {
+        if !self.has_headroom(from) || self.has_headroom(to) || self.gap(axis, from, to).abs() < MIN_GAIN {
             return None;
         }
         let least = if self.load(from) < FAR { 0.3 } else { 0.0 };

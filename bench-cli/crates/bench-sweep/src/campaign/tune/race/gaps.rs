@@ -89,7 +89,7 @@ impl Race {
         let bar = self.score(leader) * (1.0 - MIN_DIFFERENCE);
         // The gap contains the boundary between passing and failing.
         let differ = |is: fn(&Race, usize) -> bool| is(self, low) != is(self, high);
-        if (differ(Race::is_out) || differ(Race::meets)) && better < bar {
+        if (differ(Race::is_out) || differ(Race::passes)) && better < bar {
             return Some(better);
         }
         // If both neighbours of the leader are worse, the optimum is in one of the two adjacent gaps.

@@ -61,16 +61,20 @@ impl Race {
         self.evidence(index).first().is_some_and(|record| self.space.is_own(&record.run))
     }
 
-    /// Returns whether a candidate is expected to meet the limits. The values of the node's source need no headroom:
-    /// they yield only to better ones, or if a run misses.
-    pub(in crate::campaign::tune) fn is_safe(&self, index: usize) -> bool {
-        let is_open = self.cost == Cost::Seconds && !self.is_out(index) && !self.evidence(index).is_empty();
-        is_open && (self.load(index) < 1.0 || self.is_own(index))
+    /// Returns whether a candidate is far enough from the limits to be worth a check. The values of the node's source
+    /// need no headroom: they yield only to better ones, or if a run misses.
+    pub(in crate::campaign::tune) fn has_headroom(&self, index: usize) -> bool {
+        self.cost == Cost::Seconds && self.is_open(index) && (self.load(index) < 1.0 || self.is_own(index))
+    }
+
+    /// Returns whether a candidate has runs, and neither they nor a check speak against it.
+    fn is_open(&self, index: usize) -> bool {
+        !self.candidates[index].is_refuted && self.judgement(index).is_within_limits()
     }
 
     /// Returns the candidate with the most headroom among those that have never missed a limit.
     pub(super) fn safest(&self) -> Option<usize> {
-        let open = self.ranked(|index| !self.is_out(index) && !self.evidence(index).is_empty());
+        let open = self.ranked(|index| self.is_open(index));
         open.into_iter().min_by(|&a, &b| self.load(a).total_cmp(&self.load(b)))
     }
 }

@@ -38,7 +38,7 @@ impl Race {
     fn repeats(&self, unclear: u32, leading: u32) -> Vec<(usize, u32)> {
         let leader = self.leader();
         let runs = |index: usize| self.candidates[index].records.len() as u32;
-        let most = |index: usize| if self.meets(index) { leading } else { unclear };
+        let most = |index: usize| if self.passes(index) { leading } else { unclear };
         let may_win = |index: usize| {
             leader.is_none_or(|leader| {
                 let is_better = self.score(index) < self.score(leader) * (1.0 - MIN_DIFFERENCE);

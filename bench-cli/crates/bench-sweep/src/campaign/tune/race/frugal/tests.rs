@@ -63,14 +63,18 @@ fn race(timeouts: &[u64], own: Option<u64>, seed: u64) -> Race {
 
 /// Measures the default grid, and follows its line as `sweep` does. Counts only the further runs.
 fn follow(own: u64, seed: u64, measure: &dyn Fn(RunSpec) -> RunRecord) -> (Option<f64>, usize) {
+    let (timeout, runs, _) = follow_race(own, seed, measure);
+    (timeout, runs)
+}
+
+fn follow_race(own: u64, seed: u64, measure: &dyn Fn(RunSpec) -> RunRecord) -> (Option<f64>, usize, Race) {
     const GRID: [u64; 6] = [50, 100, 150, 300, 500, 800];
     let mut race = race(&GRID, Some(own), seed);
     let points =
         GRID.into_iter().chain([own]).map(|ms| vec![Value::Duration(Duration::from_millis(ms)).into()]);
     let grid: Vec<_> = race.enter(points.collect()).unwrap().into_iter().map(|index| (index, 3)).collect();
     (race.follows_grid, race.space.is_open, race.reused) = (true, true, 3 * grid.len());
-    let (timeout, runs, _) = search(race, Next::Repeat(grid), measure);
-    (timeout, runs)
+    search(race, Next::Repeat(grid), measure)
 }
 
 fn search(
@@ -92,11 +96,12 @@ fn search(
                     .take(CHECK_RUNS)
                     .map(|repetition| measure(race.space.run(point, repetition).unwrap()))
                     .collect();
-                if race.take_fresh(leader, &fresh) {
+                race.take_fresh(leader, &fresh);
+                if race.has_headroom(leader) {
                     return (Some(race.value(0, leader)), runs + CHECK_RUNS, race);
                 }
-                race.checked += CHECK_RUNS;
                 race.refute(leader, 0.0);
+                race.extend_after_refutation(leader);
                 Vec::new()
             }
         };
@@ -250,7 +255,7 @@ fn the_best_so_far_is_no_abandoned_candidate() {
     for seed in 0..20 {
         let (_, _, race) = tune(go_node, 0.025, 1000 * seed);
         let best = race.best_so_far().unwrap();
-        assert!(race.is_safe(best), "{seed}: {:?}", race.candidates[best].point);
+        assert!(race.has_headroom(best), "{seed}: {:?}", race.candidates[best].point);
     }
 }
 
@@ -261,4 +266,56 @@ fn no_timeout_is_tried_that_has_too_many_messages() {
         measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01)
     });
     assert!(timeout.is_none() && runs <= 4, "{timeout:?} {runs}");
+}
+
+/// Counts the seeds for which `sweep` and `tune` end within 15 % of each other's messages, and those for which they do
+/// not, but a rejected check says why.
+fn agreement(seeds: u64, measure: &dyn Fn(RunSpec) -> RunRecord) -> (u64, u64) {
+    let mut close = 0;
+    let mut explained = 0;
+    for seed in (0..seeds).map(|seed| 1000 * seed) {
+        let from_scratch = race(&[25, 50, 100, 200, 400, 800, 1600, 1937], Some(120), seed);
+        let first = Next::Try(from_scratch.space.coarse(100));
+        let (tuned, _, tune) = search(from_scratch, first, measure);
+        let (swept, _, sweep) = follow_race(120, seed + 1, measure);
+        let [tuned, swept] = [tuned, swept].map(|timeout| go_node(timeout.unwrap()).0);
+        let worse = if tuned > swept { tune } else { sweep };
+        if tuned.max(swept) <= 1.15 * tuned.min(swept) {
+            close += 1;
+        } else if worse.candidates.iter().any(|candidate| candidate.is_refuted) {
+            explained += 1;
+        }
+    }
+    (close, explained)
+}
+
+/// Measures [`go_node`], except that one run in twelve is a fifth slower.
+fn with_outliers(run: RunSpec) -> RunRecord {
+    let is_slow = normal(run.seed.unwrap() + 7).to_bits() % 101 < 8;
+    measure(run, if is_slow { |ms| (go_node(ms).0, go_node(ms).1 * 1.2) } else { go_node }, 0.01)
+}
+
+fn assert_sweep_and_tune_agree(seeds: u64) {
+    let models: [(&str, &dyn Fn(RunSpec) -> RunRecord); 5] = [
+        ("noise 0.5 %", &|run| in_groups(run, 0.005, 0)),
+        ("noise 2.5 %", &|run| in_groups(run, 0.025, 0)),
+        ("noise 5 %", &|run| in_groups(run, 0.05, 0)),
+        ("30 % fast runs", &|run| in_groups(run, 0.01, 30)),
+        ("8 % slow runs", &with_outliers),
+    ];
+    let mut short = Vec::new();
+    for (name, measure) in models {
+        let (close, explained) = agreement(seeds, measure);
+        println!(
+            "{name}: of {seeds} seeds, {close} within 15 %, {explained} more explained by a rejected check"
+        );
+        short.extend((20 * (close + explained) < 19 * seeds).then_some(name));
+    }
+    assert_eq!(short, Vec::<&str>::new());
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_sweep_and_tune_agree() {
+    assert_sweep_and_tune_agree(200);
 }

@@ -1,0 +1,126 @@
+//! The differences between sweeps as JSON.
+
+use anyhow::Context as _;
+use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::advice::Assessed;
+use bench_sweep::analysis::compare::{Standing, VerdictChange};
+use bench_sweep::spec::Limits;
+use serde_json::{Value, json};
+
+use crate::sentences::differences::{conclusion_in_words, verdict};
+use crate::sentences::standings::{Overview, Unfinished};
+use crate::tables::comparison::Comparison;
+use bench_sweep::analysis::compare::{BytesChange, Difference};
+
+/// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change`, `margin` and `interval` are
+/// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
+/// are geometric means.
+pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
+    let text = serde_json::to_string_pretty(&comparisons.iter().map(json_value).collect::<Vec<_>>());
+    Ok(text.context("the differences cannot be written as JSON")? + "\n")
+}
+
+pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
+    let difference = |difference: &Difference| {
+        json!({
+            "series": difference.series,
+            "x": difference.x,
+            "figure": difference.figure.label(),
+            "role": difference.role.name(),
+            "runs": difference.runs,
+            "first": difference.means.map(|(first, _)| first),
+            "other": difference.means.map(|(_, other)| other),
+            "change": difference.relative,
+            "margin": difference.margin,
+            "interval": difference.interval(),
+            "p": difference.p,
+            "verdict": verdict(difference),
+        })
+    };
+    json!({
+        "first": comparison.first,
+        "other": comparison.other,
+        "regressions": comparison.regressions(),
+        "failures": comparison.failures,
+        "differences": comparison.differences.iter().map(difference).collect::<Vec<_>>(),
+    })
+}
+
+impl Overview<'_> {
+    /// Formats the comparisons as [`json()`] does, with the keys `best`, `changed_verdicts` and
+    /// `unfinished` added to each.
+    pub fn json(&self) -> anyhow::Result<String> {
+        self.json_with(&[], &[])
+    }
+
+    /// Like [`Overview::json`]. The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
+    #[doc(hidden)]
+    pub fn json_with(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
+        let mut all = Vec::new();
+        for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
+            let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
+                let [first, other] = best.each_ref().map(|best| best.as_ref().map(configuration));
+                json!({ "limits": key(limits), "label": limits.stored_label(), "settings": settings, "first": first, "other": other })
+            });
+            let changes = standings.iter().flat_map(|standing| {
+                standing.changes.iter().map(|VerdictChange { configuration, before, after }| {
+                    json!({
+                        "limits": key(&standing.limits),
+                    "label": standing.limits.stored_label(),
+                        "configuration": configuration,
+                        "first": before.to_string(),
+                        "other": after.to_string(),
+                    })
+                })
+            });
+            let is_own =
+                |one: &&Unfinished| [comparison.first, comparison.other].contains(&one.sweep.as_str());
+            let unfinished = self.unfinished.iter().filter(is_own);
+            let mut value = json_value(comparison);
+            value["best"] = best.collect();
+            value["changed_verdicts"] = changes.collect();
+            value["unfinished"] = unfinished
+                .map(|one| json!({ "sweep": one.sweep, "done": one.done, "planned": one.planned }))
+                .collect();
+            value["gate"] = gates.get(all.len()).cloned().into();
+            value["bytes"] = bytes.get(all.len()).cloned().into();
+            all.push(value);
+        }
+        let text = serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")?;
+        Ok(bench_test::output::terminal::with_unicode_escapes(&text) + "\n")
+    }
+}
+
+/// Converts the changes in bytes, with the keys that the other differences have.
+pub fn bytes_json(changes: &[BytesChange], has_limit: bool) -> Value {
+    let change = |BytesChange { series, means, relative, interval, p, conclusion }: &BytesChange| {
+        json!({
+            "series": series,
+            "role": if has_limit { "primary" } else { "exploratory" },
+            "first": means.0,
+            "other": means.1,
+            "change": relative,
+            "interval": interval,
+            "p": p,
+            "verdict": conclusion_in_words(*conclusion),
+        })
+    };
+    changes.iter().map(change).collect()
+}
+
+fn configuration(best: &Assessed) -> Value {
+    let mean = |metric| best.predicted(metric).map(|predicted| predicted.mean);
+    json!({
+        "series": best.series,
+        "x": best.x,
+        "runs": best.runs,
+        "msgs_per_op": mean(Metric::MsgsPerOp),
+        "median": mean(Metric::P50),
+        "max": mean(Metric::Max),
+    })
+}
+
+/// Names limits for programs, which look for a challenge's bare name.
+fn key(limits: &Limits) -> String {
+    if limits.challenge().is_empty() { limits.short() } else { limits.challenge().to_owned() }
+}

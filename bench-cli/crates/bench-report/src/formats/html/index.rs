@@ -1,0 +1,222 @@
+//! The index pages of `bench-cli serve`: the list of sweeps and tests, and directory listings.
+
+use bench_harness::plural::count;
+use bench_sweep::record::RunRecord;
+use bench_test::output::html;
+use bench_test::store::verdict::{Outcome, StoredVerdict};
+use maud::{Markup, html};
+
+use super::report::{heading, progress};
+use crate::RunsDone;
+
+/// A sweep in the list.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    /// The sweep's folder, relative to the index page.
+    pub folder: String,
+    /// The finished runs, or the error from reading them.
+    pub records: Result<Vec<RunRecord>, String>,
+    /// The total number of runs in the sweep's spec, if it has one.
+    pub planned: Option<usize>,
+    /// Whether the sweep is still running.
+    pub is_running: bool,
+    /// The names of the files in `folder` to link to.
+    pub files: Vec<String>,
+}
+
+/// A run of `test`, `soak` or Maelstrom in the list.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct ListedTest {
+    /// The path of the store, relative to the index page. It is empty or ends in a slash.
+    pub prefix: String,
+    pub workload: String,
+    /// The name of the run's folder, which is its start time.
+    pub started: String,
+    pub verdict: StoredVerdict,
+    /// The files to link to. The verdict links to the first one.
+    pub files: Vec<&'static str>,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Tests {
+    pub newest: Vec<ListedTest>,
+    /// The number of stored runs, whether listed or not.
+    pub all: usize,
+}
+
+/// Renders the list of sweeps below `root`: running ones first, then the newest. The page reloads itself
+/// every 5 seconds.
+pub fn page(root: &str, sweeps: Vec<Listed>) -> String {
+    page_with(root, sweeps, &Tests::default())
+}
+
+/// Like [`page`], followed by a table of `tests`.
+#[doc(hidden)]
+pub fn page_with(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
+    let newest = |listed: &Listed| {
+        listed.records.iter().flatten().filter_map(|record| record.measured.started_at).max()
+    };
+    sweeps.sort_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
+    let title = match (sweeps.is_empty(), tests.all) {
+        (_, 0) => format!("Sweeps in {root}"),
+        (true, _) => "Tests".to_owned(),
+        (false, _) => format!("Sweeps in {root}, and tests"),
+    };
+    let body = html! {
+        header { h1 { (title) } }
+        main {
+            @if sweeps.is_empty() && tests.all == 0 {
+                p { "There is no sweep here yet, and no test. Run bench-cli test or bench-cli sweep, and it will appear here." }
+            }
+            div class="sweeps" { @for listed in &sweeps { (entry(listed)) } }
+            @if tests.all > 0 { (test_table(tests)) }
+        }
+    };
+    html::document(&title, Some(5), body, Markup::default())
+}
+
+/// Renders a directory listing with the title `shown` and a link to each of `names`. `path` is the URL path
+/// of the request, with or without a trailing slash.
+pub fn folder(shown: &str, path: &str, names: &[String]) -> String {
+    // Without a trailing slash the browser resolves links against the parent, so repeat the last segment.
+    let prefix = match path.trim_end_matches('/').rsplit_once('/') {
+        Some((_, last)) if !path.ends_with('/') => format!("{last}/"),
+        _ => String::new(),
+    };
+    let body = html! {
+        header {
+            h1 { (shown) }
+            nav { a href="/" { "all sweeps and tests" } }
+        }
+        main {
+            ul {
+                @for name in names {
+                    li { a href={ "./" (prefix) (html::percent_encode(name)) } { (name) } }
+                }
+            }
+        }
+    };
+    html::document(shown, None, body, Markup::default())
+}
+
+fn test_table(Tests { newest, all }: &Tests) -> Markup {
+    let caption = match newest.len() {
+        listed if listed < *all => format!("The newest {listed} of {all} test runs"),
+        _ => format!("{}, newest first", count(*all, "test run")),
+    };
+    let header = ["started", "workload", "verdict", "files"].map(|title| (title, true));
+    html::table(&caption, None, &header, html! { @for test in newest { (test_row(test)) } })
+}
+
+fn test_row(ListedTest { prefix, workload, started, verdict, files }: &ListedTest) -> Markup {
+    let link =
+        |file: &str, label: &str| html::file_link(&format!("{prefix}{workload}/{started}/{file}"), label);
+    let links = files.iter().skip(1).map(|file| link(file, file)).chain([link("", "all")]);
+    html! {
+        tr {
+            th scope="row" { (start_time(started).as_deref().unwrap_or(started)) }
+            td class="text" { (workload) }
+            td.text.prose.bad[verdict.outcome != Outcome::Passed] {
+                (link(files.first().copied().unwrap_or_default(), &verdict.sentence))
+            }
+            td class="text" { (html::join(links, " · ")) }
+        }
+    }
+}
+
+/// Formats a folder name such as `20260101T093000.000+0100` as `2026-01-01 09:30:00`.
+fn start_time(name: &str) -> Option<String> {
+    let (date, time) = name.get(..15).filter(|start| start.is_ascii())?.split_once('T')?;
+    let [year, month, day] = [date.get(..4)?, date.get(4..6)?, date.get(6..8)?];
+    Some(format!("{year}-{month}-{day} {}:{}:{}", time.get(..2)?, time.get(2..4)?, time.get(4..6)?))
+}
+
+fn entry(listed: &Listed) -> Markup {
+    let Listed { folder, records, planned, is_running, files } = listed;
+    let path = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
+    let title = if folder.is_empty() { "this folder" } else { folder.as_str() };
+    let links = files.iter().map(|name| html::file_link(&path(name), name));
+    html! {
+        article {
+            h2 {
+                @match files.iter().find(|name| name.ends_with(".html")) {
+                    Some(report) => { (html::file_link(&path(report), title)) }
+                    None => { (title) }
+                }
+            }
+            @match records {
+                Err(problem) => { p class="bad" { (problem) } }
+                Ok(records) => {
+                    @if !records.is_empty() { p { (heading(records)) } }
+                    (state(records, *planned, *is_running))
+                }
+            }
+            p class="note" { (html::join(links, " · ")) }
+        }
+    }
+}
+
+/// Renders the progress of a sweep, and how many of its runs are ok.
+fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Markup {
+    let done = records.len();
+    let planned = planned.unwrap_or(done);
+    let ok = records.iter().filter(|record| record.is_ok()).count();
+    let outcomes = html! {
+        (ok) " passed"
+        @if ok < done { ", " span class="bad" { (done - ok) " failed" } }
+    };
+    html! {
+        @if is_running {
+            (progress(RunsDone { done, planned }))
+            p { (outcomes) }
+        } @else {
+            p {
+                (count(done, "run")) ": " (outcomes)
+                @if done < planned { ", " (planned - done) " not run yet" }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{example, failed};
+    use bench_sweep::record::Status;
+
+    use super::*;
+
+    #[test]
+    fn a_list_shows_running_sweeps_first_with_their_progress() {
+        let done = vec![example(50, 1), failed(100, 1, Status::Crashed)];
+        let listed = |folder: &str, records, planned, is_running| Listed {
+            folder: folder.to_owned(),
+            records: Ok(records),
+            planned,
+            is_running,
+            files: vec!["report.html".to_owned(), "sweep.csv".to_owned()],
+        };
+        let sweeps = vec![
+            listed("a <b>", done, Some(6), false),
+            listed("live/x", vec![example(50, 1)], Some(18), true),
+            Listed { records: Err("no <columns>".to_owned()), ..listed("", Vec::new(), None, false) },
+        ];
+        let page = page("results", sweeps);
+        let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}\n{page}"));
+        assert!(
+            at("running: 1 of 18 runs")
+                < at("2 runs: 1 passed, <span class=\"bad\">1 failed</span>, 4 not run yet")
+        );
+        for part in [
+            "<a href=\"./a%20%3Cb%3E/report.html\">a &lt;b&gt;</a>",
+            "<a href=\"./live/x/sweep.csv\">sweep.csv</a>",
+            "<p class=\"bad\">no &lt;columns&gt;</p>",
+            "<p>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</p>",
+            "http-equiv=\"refresh\"",
+        ] {
+            at(part);
+        }
+        assert!(super::page("x", Vec::new()).contains("There is no sweep here yet"));
+    }
+}

@@ -1,0 +1,52 @@
+//! The differences between sweeps in Markdown.
+
+use super::escape;
+use crate::sentences::standings::Overview;
+use crate::tables::comparison::{Comparison, NUMBERS, Shown, cells};
+use crate::tables::ranking;
+use bench_sweep::analysis::conclusions::combined::Combined;
+use bench_test::output::sheet::Sheet;
+use std::fmt::Write as _;
+
+/// Formats the comparisons as Markdown, for a README or a pull request.
+pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
+    let mut text = String::new();
+    for comparison in comparisons {
+        let mut sheet = Sheet::new(&comparison.columns());
+        sheet.numbers = NUMBERS;
+        sheet.rows = comparison.shown(shown).map(|one| cells(one).to_vec()).collect();
+        let (title, ratios) = (escape(&comparison.title()), super::list(&comparison.ratios()));
+        let (table, legend) = (super::table(&sheet), comparison.legend(shown));
+        let _ = write!(text, "### {title}\n\n{ratios}{table}\n{legend}\n\n");
+    }
+    text.truncate(text.trim_end().len());
+    text.push('\n');
+    text
+}
+
+impl Overview<'_> {
+    /// Formats the overview as Markdown. Omits commands, whose paths mean nothing on another machine.
+    pub fn markdown(&self) -> String {
+        let unfinished = self.unfinished.iter().map(|one| format!("**{}**\n\n", escape(&one.sentence())));
+        unfinished.collect::<String>() + &sections_markdown(&self.sections())
+    }
+}
+
+/// Formats headings, each with its lines, as Markdown.
+pub fn sections_markdown(sections: &[(String, Vec<String>)]) -> String {
+    let section = |(heading, lines): &(String, Vec<String>)| {
+        format!("### {}\n\n{}", escape(heading), super::list(lines))
+    };
+    sections.iter().map(section).collect()
+}
+
+/// Formats each sweep at its own answer, with a table for each scenario and set of limits.
+pub fn rankings(combined: &Combined<'_>) -> String {
+    let mut text = String::new();
+    for ranking in combined.rankings() {
+        let _ = writeln!(text, "### {}\n", escape(&ranking::heading(&ranking)));
+        let _ = writeln!(text, "{}", super::table(&ranking::sheet(&ranking)));
+        text.push_str(&super::list(&ranking::winners(&ranking)));
+    }
+    text
+}

@@ -1,0 +1,20 @@
+//! `confirm.md`.
+
+use bench_sweep::analysis::Warning;
+use bench_sweep::spec::names::distinct;
+use std::fmt::Write as _;
+
+use crate::sentences;
+use crate::tables::confirmation::{Confirmation, LEGEND, sheet};
+
+/// Formats the table as Markdown, followed by the limits, the warnings and the `command` that produced it.
+pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], command: &str) -> String {
+    let mut text = super::table(&sheet(confirmations));
+    let _ = writeln!(text, "\n{LEGEND}\n");
+    // Several configurations may be recommended for the same limits.
+    let limits = distinct(confirmations.iter().map(|one| one.recommended.limits.to_string()));
+    let remarks: Vec<String> = limits.into_iter().chain(warnings.iter().map(sentences::warning)).collect();
+    text.push_str(&super::list(&remarks));
+    let _ = writeln!(text, "```sh\n{command}\n```");
+    text
+}

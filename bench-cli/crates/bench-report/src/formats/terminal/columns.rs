@@ -1,0 +1,56 @@
+//! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
+
+use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::spec::Parameter;
+use bench_test::output::sheet::Sheet;
+
+use crate::tables::medians::CORRECT;
+
+/// Moves the user's parameters out of the series names, into columns of their own. `sheet` has a row for
+/// each table row of each curve.
+pub(crate) fn split_parameters(sheet: &mut Sheet, conclusions: &Conclusions<'_>) {
+    let series = conclusions.series();
+    let runs = series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+    let mut parameters = Parameter::varying(runs);
+    parameters.retain(|one| matches!(one, Parameter::User(_)) && series.iter().all(|own| own.axis != *one));
+    let titles = parameters.iter().map(Parameter::words);
+    sheet.header.splice(1..1, titles);
+    let runs = conclusions.curves().iter().flat_map(Curve::table_rows).map(|row| &row.runs[0].run);
+    for (row, run) in sheet.rows.iter_mut().zip(runs) {
+        for parameter in &parameters {
+            row[0] = row[0].replacen(&format!(", {}", parameter.label(run)), "", 1);
+        }
+        row.splice(1..1, parameters.iter().map(|parameter| parameter.shown(run)));
+    }
+}
+
+/// Removes the least important columns until the table fits in `width` characters.
+pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
+    for title in ["p99", "busiest", "p95", "series", "bytes/op"] {
+        // One node needs no name.
+        if title == "series" && sheet.rows.iter().any(|row| row[0] != sheet.rows[0][0]) {
+            continue;
+        }
+        if !fits(sheet, width) {
+            sheet.remove(title);
+        }
+    }
+    if !fits(sheet, width) && !has_failures(sheet) {
+        let mut narrower = sheet.clone();
+        narrower.remove(CORRECT);
+        if fits(&narrower, width) {
+            *sheet = narrower;
+        }
+    }
+}
+
+fn fits(sheet: &Sheet, width: usize) -> bool {
+    sheet.text(0, usize::MAX).lines().all(|line| line.chars().count() <= width)
+}
+
+/// Returns whether a cell of the column of correct runs, such as `2/3`, counts a failure.
+fn has_failures(sheet: &Sheet) -> bool {
+    let Some(column) = sheet.header.iter().position(|title| title == CORRECT) else { return false };
+    sheet.rows.iter().any(|row| row[column].split_once('/').is_none_or(|(correct, runs)| correct != runs))
+}

@@ -1,0 +1,21 @@
+//! All tables of a sweep, as `-v` prints them.
+
+use super::failures::{self, Detail};
+use crate::tables::{self, Part};
+use bench_sweep::analysis::Conclusions;
+use bench_test::output::wrap::wrapped;
+use std::path::Path;
+
+/// Formats the tables, warnings and failed runs of a sweep for a terminal of `width` columns. Log paths are
+/// joined to `directory`, the sweep's folder.
+pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
+    let mut text = String::new();
+    for Part { sheet, legend, remarks, .. } in tables::all(conclusions) {
+        if !sheet.rows.is_empty() {
+            text.extend([&sheet.text(0, width), "\n", &wrapped(&legend, width)]);
+        }
+        text.extend(remarks.iter().map(|remark| wrapped(&format!("- {remark}"), width)));
+        text.push('\n');
+    }
+    text + &failures::render(conclusions, directory, width, Detail::Full)
+}

@@ -1,0 +1,11 @@
+//! Text for a terminal.
+
+mod columns;
+pub mod comparison;
+pub mod failures;
+pub mod full;
+pub mod parity;
+pub mod short;
+
+/// The maximum line width in columns, even on a wider terminal.
+pub const WIDEST: usize = 100;

@@ -1,0 +1,384 @@
+//! The answer of a sweep in words. `sweep`, `tune`, `confirm`, `plot`, `report.html` and `summary.md` all print these.
+
+use bench_harness::plural::count;
+use bench_sweep::analysis::conclusions::{
+    Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Partitioned, Recommendation,
+};
+use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
+use bench_sweep::spec::{Parameter, RunSpec};
+use bench_test::options::shell;
+
+use super::failures::has_lost_values;
+use super::next_steps::limit_flags;
+use super::no_answer::{no_answer, obstacle};
+use bench_sweep::analysis::conclusions::{MissingCheck, Objection, Rejection};
+use bench_sweep::analysis::passing::Judgement;
+use bench_sweep::analysis::runs::FailureKind;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
+use bench_sweep::spec::names::distinct;
+use bench_test::options::usage::PROGRAM;
+use std::path::Path;
+
+/// The most recommendations, over all limits and scenarios.
+const MAX_DECISIONS: usize = 6;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Line {
+    Prose(String),
+    /// A command of bench-cli.
+    Command(String),
+    /// The name of a patch in the sweep's folder. How to apply it depends on where the reader stands.
+    Patch(String),
+    /// The command that resumes the sweep with these flags. It also depends on where the reader stands.
+    Resume(Vec<String>),
+}
+
+impl Line {
+    /// Returns the line for a reader in the node's folder.
+    pub(crate) fn text(&self, conclusions: &Conclusions<'_>) -> String {
+        let runs = conclusions.runs();
+        let folder = runs.patch_base.as_ref().map_or(&runs.folder, |base| &base.sweep);
+        match self {
+            Line::Prose(text) | Line::Command(text) => text.clone(),
+            Line::Patch(name) => format!("git apply {}", shell::path(&folder.join(name))),
+            Line::Resume(flags) => resume_command(conclusions, folder, flags),
+        }
+    }
+}
+
+/// Returns the command that resumes the sweep in `folder`.
+pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> String {
+    let command = if conclusions.runs().tuned.is_some() { "tune" } else { "sweep" };
+    let folder = shell::path(folder);
+    format!("{PROGRAM} {command} --spec {folder} --out {folder} {}", shell::join(flags)).trim_end().to_owned()
+}
+
+/// Returns the answer for each set of limits and each scenario. If there are too many, those that name no
+/// configuration are kept first.
+pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let mut decisions: Vec<_> = conclusions.decisions().map(|(_, decision)| decision).enumerate().collect();
+    if conclusions.runs().tuned.is_some() && decisions.iter().any(|(_, decision)| is_confirmed(decision)) {
+        // `tune` has chosen among the topologies, each of which is a scenario.
+        decisions.retain(|(_, decision)| decision.recommendation().is_some() || !decision.is_met());
+    }
+    let omitted = decisions.len().saturating_sub(MAX_DECISIONS);
+    decisions.sort_by_key(|(_, decision)| (!is_confirmed(decision), decision.is_met()));
+    decisions.truncate(MAX_DECISIONS);
+    decisions.sort_by_key(|(index, _)| *index);
+    let mut answers: Vec<Line> =
+        decisions.iter().flat_map(|(_, decision)| lines(decision, conclusions)).collect();
+    if omitted > 0 {
+        answers.push(Line::Prose(format!("{omitted} more answers in summary.md")));
+    }
+    answers.extend(disclaimers(conclusions).map(Line::Prose));
+    answers
+}
+
+fn is_confirmed(decision: &Decision<'_>) -> bool {
+    decision.recommendation().is_some_and(|best| best.confirmation.is_some())
+}
+
+/// Says of each challenge that no scenario has its settings, if so.
+fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = String> + 'a {
+    conclusions.limits().iter().filter_map(|limits| {
+        let each = conclusions.scenarios().iter().map(|one| limits.disclaimer([&one.run().settings]));
+        Some(format!(
+            "this is {}",
+            each.collect::<Option<Vec<String>>>()?.into_iter().min_by_key(String::len)?
+        ))
+    })
+}
+
+/// Returns the answer to one decision: the configuration, its evidence and its patch, and what speaks against it.
+pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let title = decision.title();
+    let Some(recommended) = decision.recommendation() else {
+        let mut lines = vec![Line::Prose(format!("{title}: {}", no_answer(decision)))];
+        lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
+        return lines;
+    };
+    let mut clauses = vec![choice(decision, recommended, conclusions)];
+    clauses.extend(reservations(decision));
+    let mut text = format!("{title}: {}", clauses.join("; "));
+    let evidence = evidence(recommended, &decision.limits().goal());
+    if !evidence.is_empty() {
+        text = format!("{text}. {}.", evidence.join(". "));
+    }
+    let mut lines = vec![Line::Prose(text)];
+    lines.extend(recommended.patch.clone().map(Line::Patch));
+    if recommended.is_as_written {
+        lines.push(Line::Prose("    the source needs no change".to_owned()));
+    }
+    lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
+    lines.extend(decision.too_tight().map(too_tight).map(Line::Prose));
+    lines.extend(failures_of_search(decision, recommended, conclusions).map(Line::Prose));
+    if let Some(partitioned) = recommended.partitioned.as_ref().filter(|run| !run.record.is_ok()) {
+        lines.extend(failure_with_partitions(partitioned));
+    }
+    if !recommended.missing.is_empty() {
+        lines.extend(missing_checks(&recommended.missing, conclusions));
+    }
+    lines
+}
+
+fn rejection(Rejection { candidate, fresh_runs, objection }: &Rejection<'_>) -> String {
+    let fresh = count(*fresh_runs, "fresh run");
+    let why = match *objection {
+        Objection::Failed(runs) => format!("{runs} of {fresh} failed"),
+        Objection::Missed { runs, metric, highest } => {
+            let up_to = if runs > 1 { "up to " } else { "" };
+            format!("{runs} of {fresh} had a {} of {up_to}{}", metric.label, metric.show(highest))
+        }
+        Objection::TooClose => format!("its {fresh} came too close to a limit"),
+    };
+    format!("{} was rejected: {why}.", values(candidate.run()))
+}
+
+fn too_tight(candidate: &Candidate<'_>) -> String {
+    format!(
+        "{} passes with {:.2} msgs/op, but is too close to a limit to recommend.",
+        values(candidate.run()),
+        candidate.messages()
+    )
+}
+
+/// Names the configurations at which the search has seen the node fail, which may be a bug at any value.
+fn failures_of_search(
+    decision: &Decision<'_>,
+    recommended: &Recommendation<'_>,
+    conclusions: &Conclusions<'_>,
+) -> Option<String> {
+    let failed: Vec<&RunRecord> = conclusions
+        .failures()
+        .iter()
+        .filter(|failure| failure.kind == FailureKind::Explored)
+        .map(|failure| failure.attempt.record)
+        .filter(|record| *record.settings() == recommended.run().settings)
+        .filter(|record| {
+            decision.candidates().iter().any(|other| other.run().values() == record.run.values())
+        })
+        .collect();
+    let places = distinct(failed.iter().map(|record| values(&record.run)));
+    let what = if failed.iter().any(|record| has_lost_values(record)) { "loses values" } else { "fails" };
+    (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
+}
+
+fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>) -> Vec<Line> {
+    let reason = record.measured.reason.trim_end_matches('.');
+    let what = if !record.is_result() {
+        format!("The run with partitions has no result ({reason})")
+    } else if has_lost_values(record) {
+        "But with partitions it loses values, which 3c and the later challenges forbid".to_owned()
+    } else {
+        format!("But with partitions it fails ({}: {reason})", record.measured.status)
+    };
+    match command {
+        Some(command) => vec![Line::Prose(format!("{what}. To see it:")), Line::Command(command.clone())],
+        None => vec![Line::Prose(format!("{what}."))],
+    }
+}
+
+fn missing_checks(missing: &[MissingCheck], conclusions: &Conclusions<'_>) -> [Line; 2] {
+    let names = missing.iter().map(|check| match check {
+        MissingCheck::AsWritten => "the runs of the source as it is written",
+        MissingCheck::Search => "the search with its fresh runs",
+        MissingCheck::Partitions => "the run with partitions",
+    });
+    let names = names.collect::<Vec<_>>().join(", ");
+    let flags = Limits::flags(conclusions.limits());
+    let is_stored = conclusions.runs().spec.as_ref().is_some_and(|spec| Limits::flags(&spec.limits) == flags);
+    let flags = if is_stored { Vec::new() } else { limit_flags(conclusions.limits()) };
+    [Line::Prose(format!("This answer is unfinished. Missing: {names}. To resume:")), Line::Resume(flags)]
+}
+
+/// Says which configuration to use, what it saves, and how its latencies stand to their limits.
+fn choice(
+    decision: &Decision<'_>,
+    recommended: &Recommendation<'_>,
+    conclusions: &Conclusions<'_>,
+) -> String {
+    let best = &recommended.best;
+    let name = best.assessed.configuration();
+    let latencies = latencies(best, &decision.limits().goal());
+    let Some(cost) = messages(best) else {
+        return format!("{name} passes{latencies}; messages were not measured");
+    };
+    let figures = format!("{cost}{}{latencies}{}", saving(recommended), fault_as_written(recommended));
+    let verb = if recommended.is_as_written { "keep your" } else { "use" };
+    let advice = format!("{verb} {}: {figures}", values(recommended.run()));
+    if recommended.confirmation.is_some() {
+        return advice;
+    }
+    let outlook = outlook(decision, &conclusions.by_default_axis()[0].axis);
+    match decision.choice() {
+        Choice::Best(cheapest) if cheapest.is(best) && !best.listed.is_empty() => {
+            format!("{name} passes with the fewest messages: {figures}{outlook}")
+        }
+        _ => format!("{advice}{outlook}"),
+    }
+}
+
+/// Compares the messages with those of the source as it is written, if that is within the limits.
+fn saving(recommended: &Recommendation<'_>) -> String {
+    match &recommended.instead_of {
+        Some(written) if written.judgement.is_within_limits() => {
+            format!(", instead of {:.2} at your {}", written.messages(), values(written.run()))
+        }
+        _ => String::new(),
+    }
+}
+
+/// Says what is wrong with the source as it is written, as a clause that begins with a semicolon.
+fn fault_as_written(recommended: &Recommendation<'_>) -> String {
+    let Some(written) = &recommended.instead_of else {
+        let is_unknown =
+            recommended.patch.is_some() && !recommended.missing.contains(&MissingCheck::AsWritten);
+        return if is_unknown { "; the source as it is written was not measured" } else { "" }.to_owned();
+    };
+    let fault = match written.judgement {
+        Judgement::Passed | Judgement::WithinSoFar => return String::new(),
+        Judgement::NoEvidence => "has no usable run",
+        Judgement::Mixed | Judgement::Missed => "misses the limits",
+        Judgement::Failed if written.runs.iter().any(|run| has_lost_values(run)) => "loses values",
+        Judgement::Failed => "fails",
+    };
+    format!("; your {} {fault}", values(written.run()))
+}
+
+/// Formats the median and the max beside their limits, as a clause that begins with a semicolon.
+pub(crate) fn latencies(candidate: &Candidate<'_>, goal: &Goal) -> String {
+    let mut figures = Vec::new();
+    for metric in [MetricDef::MEDIAN, MetricDef::MAX] {
+        let Some(value) = candidate.median(metric) else { continue };
+        let limit = goal.bound(metric).map(|limit| format!(" (limit {limit})")).unwrap_or_default();
+        figures.push(format!("{} {}{limit}", metric.label, metric.show(value)));
+    }
+    if figures.is_empty() { String::new() } else { format!("; {}", figures.join(", ")) }
+}
+
+/// Names a configuration by what the user can set, as in `640 ms, fanout 4`.
+fn values(run: &RunSpec) -> String {
+    let own = Parameter::all([run])
+        .into_iter()
+        .filter(|one| matches!(one, Parameter::BatchTimeout | Parameter::User(_)));
+    let values = own.map(|one| one.label(run)).collect::<Vec<_>>().join(", ");
+    match run.strategy {
+        Some(_) => format!("{} at {values}", run.series()),
+        None if values.is_empty() => run.series(),
+        None => values,
+    }
+}
+
+/// Returns sentences on the runs that were made to check the recommendation.
+fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
+    /// The ratio to a limit from which another machine or engine can make the difference.
+    const TIGHT: f64 = 0.98;
+    let survived = best.partitioned.as_ref().is_some_and(|run| run.record.is_ok());
+    let Some(fresh) = best.confirmation else {
+        return survived.then(|| "It passed a run with partitions".to_owned()).into_iter().collect();
+    };
+    let passed: Vec<_> = fresh.runs.iter().filter(|run| goal.is_met_by(run)).collect();
+    let partitions = if survived { ", and one with partitions" } else { "" };
+    let tight = goal.loads(&passed).into_iter().find(|(_, load)| *load > TIGHT).map(|(metric, load)| {
+        format!("Its {} came within {:.0} % of the limit", metric.label, (100.0 * (1.0 - load)).ceil())
+    });
+    [format!("It passed {}{partitions}", count(passed.len(), "fresh run"))].into_iter().chain(tight).collect()
+}
+
+/// Returns what speaks against the best configuration, as clauses.
+pub(crate) fn reservations(decision: &Decision<'_>) -> impl Iterator<Item = String> {
+    let mac = decision.miss_on_a_mac().map(|msgs_per_op| {
+        format!(
+            "if the node sends on a timer, it can miss the limit under Maelstrom on a Mac: {msgs_per_op:.2} msgs/op \
+             with only {OPERATIONS_ON_A_MAC} operations"
+        )
+    });
+    mac.into_iter().chain(fewer_bytes(decision))
+}
+
+fn fewer_bytes(decision: &Decision<'_>) -> Option<String> {
+    let (best, leaner) = (&decision.recommendation()?.best, decision.leaner()?);
+    Some(format!(
+        "{} passes with far fewer bytes: {:.0} bytes/op instead of {:.0}, at {}",
+        leaner.assessed.configuration(),
+        leaner.median(MetricDef::BYTES_PER_OP)?,
+        best.median(MetricDef::BYTES_PER_OP)?,
+        messages(leaner)?
+    ))
+}
+
+/// Says what may save more messages than the best configuration, as a clause that begins with a semicolon.
+fn outlook(decision: &Decision<'_>, axis: &Parameter) -> String {
+    if let Some((one, messages)) = decision.contender().and_then(|one| Some((one, messages(one)?))) {
+        return format!(
+            "; {} needs {messages}, but {}",
+            one.assessed.configuration(),
+            obstacle(decision, one)
+        );
+    }
+    match decision.crossing() {
+        Some((_, crossing)) => format!("; {crossing}"),
+        None if !decision.is_at_edge() => String::new(),
+        None if *axis == Parameter::BatchTimeout => "; a longer timeout may save more".to_owned(),
+        None => format!("; a higher {} may save more", axis.words()),
+    }
+}
+
+/// Formats the median of the messages, as in the table next to these sentences.
+fn messages(candidate: &Candidate<'_>) -> Option<String> {
+    Some(format!("{:.2} msgs/op", candidate.median(MetricDef::MSGS_PER_OP)?))
+}
+
+/// Names a configuration, with the medians of its `runs`.
+pub fn medians(name: &str, runs: &[&RunRecord]) -> String {
+    let mut figures = Vec::new();
+    if let Some(messages) = MetricDef::MSGS_PER_OP.spread(runs.iter().copied()) {
+        figures.push(format!("{:.2} msgs/op", messages.median));
+    }
+    for metric in [MetricDef::MEDIAN, MetricDef::MAX] {
+        if let Some(latency) = metric.spread(runs.iter().copied()) {
+            figures.push(format!("{} {}", metric.label, metric.show(latency.median)));
+        }
+    }
+    format!("{name}: {} ({})", figures.join(", "), count(runs.len(), "run"))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::{SweepRuns, View, conclude};
+    use bench_sweep::examples::with_bytes;
+    use bench_sweep::spec::Limits;
+
+    use super::*;
+
+    /// Recommends for challenge 3e among configurations of a timeout, msgs/op and bytes/op, at 2000 operations.
+    fn said(configurations: &[(u64, f64, f64)]) -> String {
+        let runs = |&(timeout, messages, bytes): &(u64, f64, f64)| {
+            [1, 2, 3].map(|run| {
+                with_bytes(timeout, run, bytes)
+                    .with(|record| record.metrics_mut().msgs_per_op = Some(messages))
+            })
+        };
+        let records: Vec<_> = configurations.iter().flat_map(runs).collect();
+        let runs = SweepRuns::from_rows(&records);
+        let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES[1..]));
+        all(&conclusions).iter().map(|line| line.text(&conclusions)).collect()
+    }
+
+    #[test]
+    fn a_passing_configuration_with_far_fewer_bytes_is_named() {
+        let leaner =
+            "; hub at 100 ms passes with far fewer bytes: 290 bytes/op instead of 4900, at 3.70 msgs/op";
+        assert!(said(&[(100, 3.7, 290.0), (200, 1.9, 4900.0)]).ends_with(leaner));
+        assert!(!said(&[(100, 3.7, 290.0), (200, 1.9, 500.0)]).contains("bytes"));
+        assert!(!said(&[(100, 25.0, 290.0), (200, 1.9, 4900.0)]).contains("bytes"));
+        assert!(!said(&[(100, 0.0, 0.0)]).contains("bytes"));
+    }
+
+    #[test]
+    fn macs_are_mentioned_only_if_fewer_operations_would_miss_the_limit() {
+        assert!(said(&[(500, 18.0, 1.0)]).ends_with("on a Mac: 21.77 msgs/op with only 1654 operations"));
+        assert!(!said(&[(500, 16.0, 1.0)]).contains("Mac"));
+    }
+}

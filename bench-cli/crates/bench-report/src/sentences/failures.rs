@@ -1,0 +1,235 @@
+//! Every attempt that failed, grouped by what it means and by its reason, and how many runs are ok.
+
+use std::fmt::Write as _;
+
+use bench_harness::plural::{are, count};
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::series::Point;
+use bench_sweep::record::{RunRecord, Status};
+use bench_sweep::spec::Names;
+use bench_sweep::spec::names::first_names;
+
+use bench_harness::plural::were;
+use bench_sweep::analysis::runs::{Failure, FailureKind, Purpose};
+use bench_sweep::analysis::{Conclusions, SweepRuns};
+use std::collections::BTreeMap;
+
+/// Failed attempts that mean the same for the sweep.
+pub(crate) struct Section<'a> {
+    /// Without final punctuation.
+    pub heading: String,
+    pub groups: Vec<FailureGroup<'a>>,
+}
+
+/// Attempts that failed with the same status and reason.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct FailureGroup<'a> {
+    pub status: Status,
+    pub reason: &'a str,
+    /// The name and the record of each attempt, in the order in which they ended.
+    pub runs: Vec<(String, &'a RunRecord)>,
+}
+
+/// The sections, in the order in which they are shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Topic {
+    Row,
+    AsWritten,
+    Flaky,
+    Search,
+    Partitions,
+    Replaced,
+}
+
+impl Topic {
+    fn new(Failure { kind, attempt }: &Failure<'_>) -> Topic {
+        match (attempt.purpose, attempt.retried) {
+            _ if *kind == FailureKind::Flaky => Topic::Flaky,
+            (_, Some(_)) => Topic::Replaced,
+            (Purpose::Grid, None) => Topic::Row,
+            _ if *kind == FailureKind::AsWritten => Topic::AsWritten,
+            (Purpose::AsWritten, None) => Topic::AsWritten,
+            (Purpose::Search | Purpose::Check, None) => Topic::Search,
+            (Purpose::Partitions, None) => Topic::Partitions,
+        }
+    }
+
+    fn heading(self, failed: usize, rows: &[RunRecord]) -> String {
+        let runs = count(failed, "run");
+        match self {
+            Topic::Row => headline(rows),
+            Topic::AsWritten => format!("{runs} of the source as it is written did not pass"),
+            Topic::Flaky => format!("{runs} failed, but not when repeated, which may be a rare bug"),
+            Topic::Search => format!("{runs} of the search did not pass"),
+            Topic::Partitions => format!("{runs} with partitions did not pass"),
+            Topic::Replaced => {
+                format!("{} did not pass, and {} repeated", count(failed, "earlier attempt"), were(failed))
+            }
+        }
+    }
+}
+
+/// Returns every failed attempt of a sweep.
+pub(crate) fn sections<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
+    let mut by_topic: BTreeMap<Topic, Vec<&'a RunRecord>> = BTreeMap::new();
+    for failure in conclusions.failures() {
+        by_topic.entry(Topic::new(failure)).or_default().push(failure.attempt.record);
+    }
+    let rows = conclusions.records();
+    let names = Names::among(rows.iter().map(|record| &record.run));
+    let mut sections = Vec::new();
+    for (topic, failed) in by_topic {
+        sections
+            .push(Section { heading: topic.heading(failed.len(), rows), groups: by_reason(&failed, &names) });
+    }
+    sections
+}
+
+/// Returns a warning for each file of attempts that could not be read.
+pub(crate) fn unreadable(conclusions: &Conclusions<'_>) -> Vec<String> {
+    let problems = conclusions.runs().unreadable.iter();
+    problems.map(|problem| format!("some runs are left out: {problem}")).collect()
+}
+
+/// Groups `failed` attempts by status and reason, in order of first appearance.
+fn by_reason<'a>(failed: &[&'a RunRecord], names: &Names) -> Vec<FailureGroup<'a>> {
+    let mut groups: Vec<FailureGroup<'a>> = Vec::new();
+    for &record in failed {
+        let status = record.measured.status;
+        let reason = record.measured.reason.as_str();
+        let run = (names.run(&record.run), record);
+        match groups.iter_mut().find(|group| (group.status, group.reason) == (status, reason)) {
+            Some(group) => group.runs.push(run),
+            None => groups.push(FailureGroup { status, reason, runs: vec![run] }),
+        }
+    }
+    groups
+}
+
+pub(crate) fn has_lost_values(record: &RunRecord) -> bool {
+    record.measured.status == Status::LostValues
+        || record.metrics().is_some_and(|metrics| metrics.lost_count > 0)
+}
+
+/// Says of each section beyond the rows of `sweep.csv` how many attempts it has.
+pub fn beside_rows(sweep: &str, runs: &SweepRuns) -> Vec<String> {
+    let mut counts: BTreeMap<Topic, usize> = BTreeMap::new();
+    for failure in runs.failures() {
+        *counts.entry(Topic::new(&failure)).or_default() += 1;
+    }
+    counts.remove(&Topic::Row);
+    counts.into_iter().map(|(topic, failed)| format!("in {sweep}, {}", topic.heading(failed, &[]))).collect()
+}
+
+/// Names the configurations of a sweep that have failed runs. Returns `None` if all runs are ok.
+pub fn by_configuration(sweep: &str, series: &[Series<'_>]) -> Option<String> {
+    const MAX_NAMED: usize = 6;
+    let mut failed = Vec::new();
+    for one in series {
+        let points = one.by_x().into_iter().filter(|point| point.ok < point.runs);
+        failed.extend(points.map(|Point { label, runs, ok, .. }| {
+            format!("{} of {runs} of {} at {label}", runs - ok, one.name)
+        }));
+    }
+    (!failed.is_empty()).then(|| format!("failed runs in {sweep}: {}", first_names(&failed, MAX_NAMED)))
+}
+
+/// Says how many runs failed, without final punctuation. Returns "" if none did.
+fn headline(records: &[RunRecord]) -> String {
+    match records.iter().filter(|record| !record.is_ok()).count() {
+        0 => String::new(),
+        failed => {
+            let (runs, are) = (count(records.len(), "run"), are(failed));
+            format!("{failed} of {runs} did not pass and {are} left out of medians and fits")
+        }
+    }
+}
+
+impl FailureGroup<'_> {
+    /// Formats the group as `<runs>: <status>: <reason>`, with the names of the first three runs.
+    pub(crate) fn text(&self) -> String {
+        let names: Vec<String> = self.runs.iter().map(|(name, _)| name.clone()).collect();
+        format!("{}: {}: {}", first_names(&names, 3), self.status, self.reason)
+    }
+}
+
+/// Says how many runs are ok: of all, and then of each configuration with a failed or retried run.
+pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
+    let all: Vec<&RunRecord> = series.iter().flat_map(|series| series.records.iter().copied()).collect();
+    if !all.iter().all(|record| record.has_verdict()) {
+        return Vec::new();
+    }
+    let mut sentences = vec![rate(&all)];
+    for series in series {
+        for Point { x, label, .. } in series.by_x() {
+            let records: Vec<&RunRecord> = series.at(x).collect();
+            if !records.iter().all(|record| record.is_ok() && record.measured.attempts <= 1) {
+                sentences.push(format!("{} {label}: {}", series.name, rate(&records)));
+            }
+        }
+    }
+    sentences
+}
+
+/// Formats a count such as `4 of 5 runs correct, 1 of them after a retry`.
+fn rate(records: &[&RunRecord]) -> String {
+    let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
+    let mut text = format!("{} of {} correct", ok.len(), count(records.len(), "run"));
+    let again = ok.iter().filter(|record| record.measured.attempts > 1).count();
+    if again > 0 {
+        text.push_str(&format!(", {again} of them after a retry"));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{example, failed};
+    use bench_sweep::record::Status;
+
+    use super::*;
+    use bench_sweep::analysis::{View, conclude};
+
+    #[test]
+    fn each_reason_is_shown_once_with_its_runs() {
+        let crashed = |timeout, repetition| {
+            failed(timeout, repetition, Status::Crashed)
+                .with(|record| record.measured.reason = "Node n1 crashed.".to_owned())
+        };
+        let records = [
+            crashed(50, 1),
+            example(100, 1),
+            failed(100, 2, Status::TimedOut),
+            crashed(50, 2),
+            crashed(50, 3),
+            crashed(50, 4),
+        ];
+        let runs = SweepRuns::from_rows(&records);
+        let sections = sections(&conclude(&runs, View::new(&[])));
+        let shown: Vec<String> = sections[0].groups.iter().map(FailureGroup::text).collect();
+        assert_eq!(
+            shown[0],
+            "hub 50 ms #1, hub 50 ms #2, hub 50 ms #3 and 1 more: crashed: Node n1 crashed."
+        );
+        assert!(shown[1].starts_with("hub 100 ms #2: timed-out") && shown.len() == 2, "{shown:?}");
+        assert_eq!(headline(&records), "5 of 6 runs did not pass and are left out of medians and fits");
+        assert_eq!(headline(&records[..2]), "1 of 2 runs did not pass and is left out of medians and fits");
+        assert_eq!(headline(&records[1..2]), "");
+    }
+
+    #[test]
+    fn every_point_with_a_failure_or_a_further_attempt_is_shown() {
+        let lost = failed(200, 2, Status::LostValues);
+        let again = example(300, 1).with(|record| record.measured.attempts = 2);
+        let records = [example(100, 1), example(200, 1), lost, again];
+        assert_eq!(
+            ok_rates(&Series::group(&records)),
+            [
+                "3 of 4 runs correct, 1 of them after a retry",
+                "hub 200 ms: 1 of 2 runs correct",
+                "hub 300 ms: 1 of 1 run correct, 1 of them after a retry",
+            ]
+        );
+        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs correct"]);
+    }
+}

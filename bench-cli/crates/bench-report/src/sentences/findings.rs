@@ -1,0 +1,215 @@
+//! The section of a report for one decision: the answer, the verdict on each configuration, and what to measure next.
+
+use std::fmt;
+
+use bench_sweep::analysis::advice::describe::describe;
+use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::campaign::tune::StoredCheck;
+use bench_sweep::spec::{Limits, Parameter};
+
+use super::answer;
+use super::next_steps::{self, Described};
+use crate::tables::cells;
+use bench_sweep::analysis::advice::FEWEST_MESSAGES;
+use bench_sweep::analysis::passing::Judgement;
+
+/// The recommendation for one set of limits and one combination of settings, as text. The terminal,
+/// `report.html` and `summary.md` share it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer {
+    /// The heading, such as `What meets 3d (…)`.
+    pub question: String,
+    /// The best configurations, then one line per series with the x values that pass, fail or are unclear.
+    pub findings: Vec<String>,
+    /// Whether any measured configuration passes.
+    pub is_met: bool,
+    /// Suggested follow-up sweeps, each as a pair of its purpose and its command.
+    pub next: Vec<(String, String)>,
+}
+
+/// Returns the section of each decision. `sweep` is the measured sweep, if its spec is known.
+pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<Answer> {
+    let mut sections = Vec::new();
+    for (scenario, decision) in conclusions.decisions() {
+        sections.push(Answer {
+            question: question(scenario, decision),
+            findings: findings(scenario, decision, conclusions),
+            is_met: decision.is_met(),
+            next: next_steps::all(scenario, decision, conclusions, sweep),
+        });
+    }
+    sections
+}
+
+fn question(scenario: &Scenario<'_>, decision: &Decision<'_>) -> String {
+    let limits = decision.limits();
+    let settings = decision.other_settings();
+    let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
+    let disclaimer = limits
+        .disclaimer([&scenario.run().settings])
+        .map(|text| format!(" (this is {text})"))
+        .unwrap_or_default();
+    format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}")
+}
+
+fn findings(scenario: &Scenario<'_>, decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<String> {
+    let lines = answer::lines(decision, conclusions);
+    let mut findings: Vec<String> =
+        lines.iter().map(|line| line.text(conclusions).trim().to_owned()).collect();
+    if !matches!(decision.choice(), Choice::Indifferent) {
+        for best in decision.advice().recommended() {
+            let candidate = match decision.recommendation() {
+                Some(recommended) if best.aim == FEWEST_MESSAGES => Some(&recommended.best),
+                _ => decision.candidates().iter().find(|candidate| candidate.assessed == best.assessed),
+            };
+            findings.extend(candidate.map(|candidate| format!("{}: {}", best.aim, medians(candidate))));
+        }
+    }
+    if let Some(contender) = decision.contender() {
+        findings.push(format!("fewer messages, but undecided: {}", medians(contender)));
+    }
+    findings.extend(decision.crossing().map(|(name, crossing)| format!("{name}: {crossing}")));
+    findings.extend(scenario.series().iter().map(|series| verdict_ranges(decision, series)));
+    findings
+}
+
+fn medians(candidate: &Candidate<'_>) -> String {
+    answer::medians(&candidate.assessed.configuration(), candidate.shown_runs())
+}
+
+impl Answer {
+    /// Describes the checks of a `tune` search, the latest first. Returns `None` if there are none.
+    pub fn from_checks(checks: &[StoredCheck], limits: &Limits) -> Option<Answer> {
+        let finding = |StoredCheck { folder, configuration, is_confirmed }: &StoredCheck| {
+            let verdict = if *is_confirmed { "confirmed" } else { "not confirmed" };
+            format!("{verdict} by {folder}: {}", describe(configuration))
+        };
+        let others = "all other figures in this report are those of the search, without these fresh runs";
+        (!checks.is_empty()).then(|| Answer {
+            question: format!("What tune checked with fresh runs, for {limits}"),
+            findings: checks.iter().rev().map(finding).chain([others.to_owned()]).collect(),
+            is_met: checks.iter().any(|check| check.is_confirmed),
+            next: Vec::new(),
+        })
+    }
+}
+
+impl fmt::Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}:", self.question)?;
+        for finding in &self.findings {
+            writeln!(f, "  {finding}")?;
+        }
+        for (aim, command) in &self.next {
+            writeln!(f, "  {aim}:\n    {command}")?;
+        }
+        Ok(())
+    }
+}
+
+/// The words for the judgements, in the order in which they are listed.
+const VERDICTS: [&str; 4] = ["passed", "undecided", "misses the limits", "failed"];
+
+fn in_words(judgement: Judgement) -> &'static str {
+    match judgement {
+        Judgement::Passed => VERDICTS[0],
+        Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed => VERDICTS[1],
+        Judgement::Missed => VERDICTS[2],
+        Judgement::Failed => VERDICTS[3],
+    }
+}
+
+/// Lists the x values of a series for each verdict. Adjacent ones form a range.
+fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
+    let candidates =
+        decision.candidates().iter().filter(|candidate| candidate.assessed.series == series.name);
+    let verdicts: Vec<(f64, &str)> =
+        candidates.map(|candidate| (candidate.assessed.x, in_words(candidate.judgement))).collect();
+    // "gossip: passed at fanout 2–3", but "hub: passed at 50–100 ms".
+    let axis = match series.axis {
+        Parameter::BatchTimeout => String::new(),
+        _ => format!("{} ", series.axis.words()),
+    };
+    let mut phrases = Vec::new();
+    for verdict in VERDICTS {
+        let ranges = verdicts.chunk_by(|a, b| a.1 == b.1).filter(|range| range[0].1 == verdict);
+        let ranges: Vec<String> =
+            ranges.map(|range| cells::between(range[0].0, range[range.len() - 1].0)).collect();
+        if !ranges.is_empty() {
+            let phrase = format!("{verdict} at {axis}{} {}", ranges.join(", "), series.axis_unit());
+            phrases.push(phrase.trim_end().to_owned());
+        }
+    }
+    format!("{}: {}", series.name, phrases.join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{with_max, with_nodes};
+    use bench_sweep::record::RunRecord;
+
+    use super::*;
+    use crate::advice::answers;
+    use std::time::Duration;
+
+    /// Adds the arguments that the bundled node gets for the hub strategy and the record's timeout.
+    fn with_args(record: RunRecord) -> RunRecord {
+        record.with(|record| {
+            let timeout = format!("{}ms", record.batch_timeout_ms().unwrap());
+            record.run.args = ["--batch-timeout", &timeout, "--strategy", "hub"].map(str::to_owned).into();
+        })
+    }
+
+    #[test]
+    fn advice_names_timeouts_the_best_and_the_next_sweep() {
+        let run = |timeout: u64, (repetition, percent): (u32, u64)| {
+            with_args(with_max(timeout, repetition, (200 + timeout) * percent / 100)).with(|record| {
+                record.metrics_mut().msgs_per_op = Some(300.0 / timeout as f64 * percent as f64 / 100.0);
+            })
+        };
+        let records: Vec<RunRecord> = [100, 200, 300, 380, 800]
+            .into_iter()
+            .flat_map(|timeout| [(1, 98), (2, 100), (3, 102)].map(|sample| run(timeout, sample)))
+            .collect();
+        let answers = answers(&Series::group(&records), &[Limits::CHALLENGES[0]], None);
+        insta::assert_snapshot!(answers[0]);
+    }
+
+    /// The runs pass at 100 ms, are unclear at 380 ms, and fail at 800 ms.
+    #[test]
+    fn tables_and_advice_have_the_same_verdict() {
+        let runs = |timeout: u64| {
+            [98, 100, 102]
+                .map(|percent| with_max(timeout, percent, (200 + timeout) * u64::from(percent) / 100))
+        };
+        let records: Vec<RunRecord> = [100, 380, 800].into_iter().flat_map(runs).collect();
+        let series = Series::group(&records);
+        let limits = [Limits { max: Some(Duration::from_millis(600)), ..Limits::default() }];
+        let table = crate::summary::points(&series, &limits, crate::summary::spread);
+        assert_eq!(table.header.last().map(String::as_str), Some("max < 600 ms"));
+        let last: Vec<&str> = table.rows.iter().filter_map(|row| row.last()).map(String::as_str).collect();
+        assert_eq!(last, ["passed ★", "undecided", "missed: max"]);
+        let answer = &answers(&series, &limits, None)[0];
+        assert_eq!(
+            answer.findings.last().unwrap(),
+            "hub: passed at 100 ms; undecided at 380 ms; misses the limits at 800 ms"
+        );
+    }
+
+    #[test]
+    fn each_combination_of_settings_has_an_answer_of_its_own() {
+        let run = |node_count, repetition| with_args(with_nodes(node_count, 100, repetition));
+        let records = [run(5, 1), run(5, 2), run(25, 1), run(25, 2)];
+        let answers = answers(&Series::group(&records), &[Limits::CHALLENGES[0]], None);
+        assert_eq!(answers.len(), 2);
+        assert!(answers[1].question.contains("at 25 nodes, with 95 %"), "{}", answers[1]);
+        assert!(answers[1].findings.last().unwrap().starts_with("hub: "), "{}", answers[1]);
+        assert!(!answers[0].next.is_empty());
+        assert!(
+            answers[0].next.iter().all(|(_, command)| command.contains(" --node-count 5 ")),
+            "{}",
+            answers[0]
+        );
+    }
+}

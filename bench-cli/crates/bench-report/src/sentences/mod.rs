@@ -1,0 +1,30 @@
+//! The sentences that all formats share.
+//!
+//! | module | what it says |
+//! |---|---|
+//! | [`answer`] | the value to use, and its evidence |
+//! | `no_answer` | why no value is recommended, and what must change |
+//! | [`findings`] | the answer again, with the verdict on each configuration |
+//! | [`next_steps`] | the commands that would tell more |
+//! | [`failures`] | every attempt that failed, and why |
+//! | `fitted_lines`, `equation` | the fitted lines, and what explains them |
+//! | `differences`, [`standings`], [`slopes`], [`bytes`] | how two sweeps differ |
+
+pub mod answer;
+pub mod bytes;
+pub(crate) mod differences;
+pub(crate) mod equation;
+pub mod failures;
+pub mod findings;
+pub(crate) mod fitted_lines;
+pub mod next_steps;
+mod no_answer;
+pub mod slopes;
+pub mod standings;
+
+use bench_sweep::analysis::Warning;
+
+/// Formats a warning as a full sentence, for HTML and Markdown.
+pub fn warning(warning: &Warning) -> String {
+    format!("Warning: {warning}.")
+}

@@ -1,0 +1,166 @@
+//! The commands that would tell more about a sweep.
+
+use bench_sweep::analysis::advice::{NextSweep, PROOF};
+use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
+use bench_test::options::shell;
+use bench_test::options::usage::PROGRAM;
+use std::time::Duration;
+
+use bench_sweep::analysis::conclusions::MissingCheck;
+
+/// The spec and the folder of a sweep, from which follow-up commands are built.
+#[derive(Clone, Copy, Debug)]
+pub struct Described<'a> {
+    pub spec: &'a SweepSpec,
+    /// The sweep's folder as the user would type it, or `None` if a follow-up sweep cannot add runs to it.
+    pub folder: Option<&'a str>,
+}
+
+/// Returns the follow-up commands of a decision, each with its purpose.
+pub(super) fn all(
+    scenario: &Scenario<'_>,
+    decision: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+    sweep: Option<Described<'_>>,
+) -> Vec<(String, String)> {
+    let mut steps = Vec::new();
+    if let Some(command) = sweep.and_then(|sweep| topology_command(decision, sweep)) {
+        steps.push(("To see what a tree would give".to_owned(), command));
+    }
+    if sweep.is_some() || is_repeatable(scenario) {
+        let limits = limits_to_name(conclusions, sweep);
+        if let Some(contender) = decision.contender()
+            && let Some(command) = deciding_command(contender, sweep, limits)
+        {
+            steps.push((format!("To decide {}", contender.assessed.configuration()), command));
+        }
+        for next in &decision.advice().next {
+            let series = scenario.series().iter().find(|series| series.name == next.series);
+            if let Some(command) = series.and_then(|series| command(next, series, sweep, limits)) {
+                steps.push((format!("To narrow down the result for {}", next.series), command));
+            }
+        }
+    }
+    // The settings are not for `tune` to choose.
+    if conclusions.scenarios().len() == 1
+        && let Some(command) = sweep.and_then(|sweep| tune_command(decision, sweep))
+    {
+        steps.push(("To search up to the limit".to_owned(), command));
+    }
+    steps
+}
+
+/// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
+/// configuration, or to find the best value. An unfinished answer has named its own.
+pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
+    let mut recommendations = conclusions.decisions().filter_map(|(_, decision)| decision.recommendation());
+    if recommendations.any(|answer| answer.missing.contains(&MissingCheck::Search)) {
+        return None;
+    }
+    let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());
+    for (scenario, decision) in conclusions.decisions() {
+        let is_open = decision.contender().is_some() || matches!(decision.choice(), Choice::Undecided(_));
+        if (is_open || !is_any_met)
+            && let Some((_, command)) = all(scenario, decision, conclusions, sweep).into_iter().next()
+        {
+            return Some(command);
+        }
+    }
+    if conclusions.scenarios().len() > 1 {
+        return None;
+    }
+    conclusions.decisions().filter_map(|(_, decision)| tune_command(decision, sweep?)).last()
+}
+
+/// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.
+fn is_repeatable(scenario: &Scenario<'_>) -> bool {
+    let mut records = scenario.series().iter().flat_map(|series| &series.records);
+    records.all(|record| record.run.has_settings() && !record.measured.bench_version.is_empty())
+}
+
+/// Returns the limits that commands must name. Those of the challenges apply by default to runs with their settings.
+fn limits_to_name<'c>(conclusions: &'c Conclusions<'_>, sweep: Option<Described<'_>>) -> &'c [Limits] {
+    let is_implied = sweep.is_none_or(|sweep| sweep.spec.limits.is_empty())
+        && conclusions.limits() == Series::challenges(conclusions.series());
+    if is_implied { &[] } else { conclusions.limits() }
+}
+
+pub(super) fn limit_flags(limits: &[Limits]) -> Vec<String> {
+    Limits::flags(limits).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]).collect()
+}
+
+/// Returns the sweep that gives fewer hops to a node that follows the suggested topology.
+fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
+    decision.remedy().filter(|remedy| remedy.needs_other_topology)?;
+    let mut words =
+        [PROGRAM, "sweep", "--spec", sweep.folder?, "--topology", "tree4,total"].map(str::to_owned).to_vec();
+    words.extend(limit_flags(&[*decision.limits()]));
+    Some(shell::join(&words))
+}
+
+/// Returns the `tune` command that searches between the recommendation and the limit that its line meets. Returns
+/// `None` if little is to be gained.
+fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
+    const MIN_GAIN: f64 = 1.1;
+    let Choice::Best(Candidate { assessed: best, .. }) = decision.choice() else { return None };
+    let beyond_reach = || Some((decision.limits().timeout_bound_ms()? as f64, false));
+    let has_timeouts = sweep.spec.grid.values(&Parameter::BatchTimeout).len() > 1;
+    let crossing = decision.crossing().map(|(_, crossing)| (crossing.timeout_ms, crossing.is_inside));
+    let (reach_ms, is_inside) =
+        crossing.or_else(|| beyond_reach().filter(|_| has_timeouts && decision.is_at_edge()))?;
+    // If messages have stopped falling, a longer timeout is of no use.
+    let is_last = decision.advice().meeting().all(|one| one.series != best.series || one.x <= best.x);
+    let mut words = [PROGRAM, "tune", "--spec", sweep.folder?].map(str::to_owned).to_vec();
+    if !is_inside {
+        let beyond = (MIN_GAIN * reach_ms).round();
+        words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
+    }
+    words.extend(limit_flags(&[*decision.limits()]));
+    (is_last && !decision.is_settled() && reach_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
+}
+
+/// Returns the command of a follow-up sweep, which adds to the same folder if the settings match. Returns
+/// `None` if the node's arguments for other timeouts are unknown.
+fn command(
+    next: &NextSweep,
+    series: &Series<'_>,
+    sweep: Option<Described<'_>>,
+    limits: &[Limits],
+) -> Option<String> {
+    let runs: Vec<&RunSpec> = series.records.iter().map(|record| &record.run).collect();
+    let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)?;
+    // Ask for more runs than already exist, or the verdict would stay unclear.
+    let existing =
+        next.timeouts_ms.iter().map(|&timeout| series.at(timeout as f64).count()).max().unwrap_or(0);
+    let repetitions =
+        if existing < next.repetitions { next.repetitions } else { existing + next.repetitions };
+    like.grid.set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
+    like.grid.repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
+    Some(in_folder(like, sweep, limits))
+}
+
+/// Returns the command that repeats an unclear configuration often enough for a verdict.
+fn deciding_command(
+    unclear: &Candidate<'_>,
+    sweep: Option<Described<'_>>,
+    limits: &[Limits],
+) -> Option<String> {
+    let runs: Vec<&RunSpec> = unclear.runs.iter().map(|record| &record.run).collect();
+    let mut like =
+        SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs).or_else(|| runs.first()?.as_fixed_sweep())?;
+    like.grid.repetitions = PROOF as u32;
+    Some(in_folder(like, sweep, limits))
+}
+
+/// Returns the command of the sweep `like`, which adds to the folder of `sweep` if their settings match.
+fn in_folder(mut like: SweepSpec, sweep: Option<Described<'_>>, limits: &[Limits]) -> String {
+    like.limits = limits.to_vec();
+    match sweep {
+        Some(Described { spec, folder: Some(folder) }) if spec.grid.has_same_settings(&like.grid) => {
+            like.command(Some((spec, folder)))
+        }
+        _ => like.command(None),
+    }
+}

@@ -1,0 +1,59 @@
+//! The slopes of two sweeps, side by side.
+
+use bench_sweep::analysis::compare::{name, pairs};
+use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::analysis::{Conclusions, caveat};
+use bench_sweep::record::Quantile;
+
+use super::equation;
+use crate::tables::cells::axis_title;
+
+/// Returns a heading, and a line such as `hub, median: 0.50 ± 0.02 → 1.01 ± 0.03` for the median and the maximum of
+/// each pair of series. `None` if no series has a fitted line.
+pub fn section(
+    [(first, before), (other, after)]: [(&str, &Conclusions<'_>); 2],
+) -> Option<(String, Vec<String>)> {
+    let mut lines = Vec::new();
+    for (one, counterpart) in
+        pairs(before.series(), after.series()).into_iter().filter(|(one, other)| one.axis == other.axis)
+    {
+        let both = [(before, one), (after, counterpart)]
+            .map(|(all, own)| all.curves().iter().find(|curve| curve.series().name == own.name));
+        for quantile in [Quantile::P50, Quantile::Max] {
+            let slopes = both.map(|curve| slope(curve?, quantile));
+            if slopes.iter().any(Option::is_some) {
+                let [from, to] = slopes.map(|slope| slope.unwrap_or_else(|| "no line".to_owned()));
+                lines.push(format!("{}, {}: {from} → {to}", name(one, counterpart), quantile.label()));
+            }
+        }
+    }
+    let heading = format!("Slope of latency against {}, {first} → {other}", axis_title(before.series()));
+    (!lines.is_empty()).then_some((heading, lines))
+}
+
+fn slope(curve: &Curve<'_>, quantile: Quantile) -> Option<String> {
+    let Ok(fit) = curve.fit(quantile) else {
+        return caveat::constant(curve.series(), quantile).map(|ms| format!("0 ({ms} ms in every run)"));
+    };
+    let bend = if fit.is_linear() == Some(false) { " (not linear)" } else { "" };
+    Some(format!("{}{bend}", equation::slope(fit)))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::{SweepRuns, View, conclude};
+    use bench_sweep::examples::example;
+
+    use super::*;
+
+    #[test]
+    fn each_sweep_has_its_slope_or_no_line() {
+        let records = [100, 200, 400, 800].map(|timeout| example(timeout, 1));
+        let runs = [&records[..], &records[..1]].map(SweepRuns::from_rows);
+        let [all, one] = runs.each_ref().map(|runs| conclude(runs, View::new(&[])));
+        let (heading, lines) = section([("a", &all), ("b", &one)]).unwrap();
+        assert_eq!(heading, "Slope of latency against timeout, a → b");
+        assert_eq!(lines[0], "hub, median: 0.500 ± 0.000 → no line");
+        assert_eq!(section([("a", &one), ("b", &one)]), None);
+    }
+}

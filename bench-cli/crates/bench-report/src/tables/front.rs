@@ -1,0 +1,69 @@
+//! The table of the configurations on a Pareto front.
+
+use bench_harness::plural::are;
+use bench_sweep::analysis::pareto::Standing;
+use bench_sweep::analysis::{Conclusions, pareto};
+use bench_sweep::record::Quantile;
+use bench_test::output::sheet::Sheet;
+
+use super::cells::{axis_title, spread};
+use super::{FRONT, Part};
+
+/// Builds the table of configurations on a Pareto front, fewest messages first. If all are on a front, a
+/// sentence replaces the table. Returns `None` if fewer than two configurations can be compared.
+pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
+    let (series, standings) = (conclusions.series(), conclusions.standings());
+    let compared = standings.iter().filter(|one| one.fronts.is_some()).count();
+    if compared < 2 {
+        return None;
+    }
+    let legend = front_legend(standings);
+    let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
+    let mut front: Vec<Standing<'_>> =
+        standings.iter().filter(|standing| is_on_a_front(standing)).cloned().collect();
+    let title = FRONT;
+    if front.len() == compared {
+        let remark = format!(
+            "All {compared} configurations with results are on the Pareto front of messages against median or \
+             max latency."
+        );
+        return Some(Part { title, sheet: Sheet::new(&[]), legend, remarks: vec![remark] });
+    }
+    let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
+    front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
+    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "median", "max", "front of"]);
+    sheet.rows.extend(front.iter().map(|Standing { series, point, fronts, .. }| {
+        let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
+        vec![
+            series.clone(),
+            point.x.to_string(),
+            spread(point.msgs_per_op, 2),
+            latency(Quantile::P50),
+            latency(Quantile::Max),
+            fronts.map_or("", pareto::Fronts::name).to_owned(),
+        ]
+    }));
+    Some(Part { title, sheet, legend, remarks: Vec::new() })
+}
+
+fn front_legend(standings: &[Standing<'_>]) -> String {
+    let noise = if standings.iter().any(|one| one.point.runs > 1) {
+        "by t tests at 95 % confidence"
+    } else {
+        "as measured; with single runs, noise is unknown"
+    };
+    let repetitions = standings.iter().map(|one| one.point.runs).min().unwrap_or_default();
+    let kept = match standings.iter().filter(|one| one.is_kept_by_noise).count() {
+        0 => String::new(),
+        kept => format!(
+            " {kept} of these configurations {} worse than another, but not significantly with {}; \
+             more runs would narrow the front.",
+            are(kept),
+            bench_harness::plural::count(repetitions, "run")
+        ),
+    };
+    format!(
+        "Pareto front of messages against median latency, max latency, or both: no other \
+         configuration is better in one metric and at least as good in the other, {noise}.{kept}"
+    )
+}

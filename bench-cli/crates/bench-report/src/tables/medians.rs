@@ -1,0 +1,131 @@
+//! The main table of a sweep: a row for each configuration, with its medians and verdicts.
+
+use bench_sweep::analysis::conclusions::Row;
+use bench_sweep::analysis::{Conclusions, MetricDef, Series};
+use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::stats::median::Spread;
+use bench_test::output::sheet::Sheet;
+use std::time::Duration;
+
+use super::cells::axis_title;
+use bench_sweep::analysis::conclusions::{Curve, RowVerdict};
+use bench_sweep::analysis::passing::Judgement;
+
+/// The title of the column that compares measured messages with the message model.
+pub const ABOVE_MODEL: &str = "above model";
+
+/// The title of the column that counts the runs in which the node was correct.
+pub(crate) const CORRECT: &str = "correct";
+
+/// Follows the verdict of a recommended configuration, as a star marks it in the plots.
+const STAR: char = '★';
+
+/// Builds the rows of each curve, with their metrics and a verdict for each of the limits. `format_metric` formats a
+/// metric with the given number of decimals.
+pub(crate) fn medians(
+    conclusions: &Conclusions<'_>,
+    format_metric: fn(Option<Spread>, usize) -> String,
+) -> Sheet {
+    let series = conclusions.series();
+    let metrics = measured_metrics(series);
+    let mut sheet = Sheet::new(&["series", &axis_title(series)]);
+    sheet.header.extend(metrics.iter().map(|metric| metric.label.to_owned()));
+    let model_column = 3.min(sheet.header.len());
+    sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
+    sheet.header.push(CORRECT.to_owned());
+    sheet.header.extend(conclusions.limits().iter().map(Limits::short));
+    for curve in conclusions.curves() {
+        for row in curve.table_rows() {
+            let mut cells = vec![curve.series().name.clone(), row.point.x.to_string()];
+            for metric in &metrics {
+                cells.push(format_metric(metric.spread(row.runs.iter().copied()), metric.decimals));
+            }
+            cells.insert(model_column, above_model(curve.series(), row).unwrap_or_else(|| "–".to_owned()));
+            cells.push(format!("{}/{}", row.point.ok, row.point.runs + row.other_failures));
+            cells.extend(row.verdicts.iter().map(marked_verdict));
+            sheet.rows.push(cells);
+        }
+    }
+    if series.iter().all(|series| series.message_model().is_none()) {
+        sheet.remove(ABOVE_MODEL);
+    }
+    if series.iter().flat_map(|series| &series.records).any(|record| !record.has_verdict()) {
+        sheet.remove(CORRECT);
+    }
+    // Without a batch timeout, the axis of alternatives is an arbitrary setting.
+    if Series::are_alternatives(series) && series[0].axis != Parameter::BatchTimeout {
+        sheet.remove(&axis_title(series));
+    }
+    sheet
+}
+
+/// Returns the metrics that a correct run has. Without any such run, returns Maelstrom's.
+fn measured_metrics(series: &[Series<'_>]) -> Vec<&'static MetricDef> {
+    let correct: Vec<_> =
+        series.iter().flat_map(|series| &series.records).filter(|run| run.is_ok()).collect();
+    let mut metrics = MetricDef::ALL.to_vec();
+    if correct.is_empty() {
+        metrics.retain(|metric| metric.is_maelstroms());
+    } else {
+        metrics.retain(|metric| correct.iter().any(|run| metric.of(run).is_some()));
+    }
+    metrics
+}
+
+fn above_model(series: &Series<'_>, row: &Row<'_>) -> Option<String> {
+    let modelled = series.message_model()?.msgs_per_op(Duration::from_secs_f64(row.point.x / 1e3));
+    let percent = 100.0 * (row.point.msgs_per_op?.median / modelled - 1.0);
+    (modelled > 0.0).then(|| format!("{:+} %", percent.round_ties_even() as i64))
+}
+
+/// Words a verdict. "Failed" is only for runs that were not correct.
+pub(crate) fn verdict(verdict: &RowVerdict) -> String {
+    match verdict.judgement {
+        Judgement::Missed => {
+            let metrics: Vec<&str> = verdict.missed.iter().map(|metric| metric.label).collect();
+            format!("missed: {}", metrics.join(", "))
+        }
+        judgement => judgement.verdict().label().to_owned(),
+    }
+}
+
+fn marked_verdict(row: &RowVerdict) -> String {
+    if row.is_recommended { format!("{} {STAR}", verdict(row)) } else { verdict(row) }
+}
+
+/// Explains the star, if a row has one.
+pub(crate) fn explain_marks(conclusions: &Conclusions<'_>) -> Option<String> {
+    let mut rows = conclusions.curves().iter().flat_map(Curve::table_rows);
+    rows.any(Row::is_recommended).then(|| format!("{STAR}: recommended."))
+}
+
+/// Returns the legend of [`medians`]. If there are limits, the legend ends in a colon, because the caller
+/// lists them next.
+pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
+    let series = conclusions.series();
+    let limits = conclusions.limits();
+    let is_typed = series.iter().flat_map(|one| &one.records).any(|record| !record.has_verdict());
+    let runs = if is_typed { "rows" } else { "correct runs" };
+    let mut legend = format!("Latencies in ms; medians over the {runs}, and their range");
+    if series.iter().any(|series| series.message_model().is_some()) {
+        legend.push_str(
+            "; above model: excess messages over the model for this hop count and timeout. The model \
+             ignores that requests queued behind a message in flight are batched for free, so short \
+             timeouts beat it",
+        );
+    }
+    if series.iter().flat_map(|one| &one.records).any(|record| record.busiest_share().is_some()) {
+        legend.push_str("; busiest: the largest share of the messages that one node sends or receives");
+    }
+    legend.push('.');
+    if let Some(marks) = explain_marks(conclusions) {
+        legend.push_str(&format!(" {marks}"));
+    }
+    if !limits.is_empty() {
+        legend.push_str(
+            " passed: the next run would meet the limits (95 % confidence); missed: the next run would miss \
+             this limit, or every run did; failed: a run was not correct. Limits:",
+        );
+    }
+    legend
+}

@@ -1,0 +1,82 @@
+//! The table of several sweeps, each at its own answer.
+
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::advice::Verdict;
+use bench_sweep::analysis::conclusions::ranking::{COSTS, Entry, Ranking};
+use bench_sweep::record::RunRecord;
+use bench_test::output::sheet::Sheet;
+
+use super::medians;
+use crate::sentences::failures;
+
+const VERDICT: &str = "verdict";
+const PARTITIONS: &str = "with partitions";
+
+pub(crate) fn heading(ranking: &Ranking<'_>) -> String {
+    let has_limits = ranking.entries.iter().any(|entry| entry.verdict.is_some());
+    match ranking.title.as_str() {
+        title if has_limits => format!("Best configuration of each sweep for {title}"),
+        "" => "Cheapest configuration of each sweep, without limits".to_owned(),
+        title => format!("Cheapest configuration of each sweep with {title}, without limits"),
+    }
+}
+
+pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
+    let mut metrics = [COSTS, &[MetricDef::MEDIAN, MetricDef::MAX]].concat();
+    metrics.retain(|metric| entries.iter().any(|entry| entry.median(metric).is_some()));
+    let labels: Vec<&str> = metrics.iter().map(|metric| metric.label).collect();
+    let mut sheet =
+        Sheet::new(&[&["sweep", "configuration"], labels.as_slice(), &[VERDICT, PARTITIONS]].concat());
+    sheet.numbers = 2..2 + metrics.len();
+    for entry in entries {
+        let mut row = vec![entry.sweep.to_owned(), entry.name.clone()];
+        for metric in &metrics {
+            row.push(entry.median(metric).map_or_else(|| "–".to_owned(), |median| metric.show(median)));
+        }
+        row.push(verdict(entry).unwrap_or_default());
+        row.push(entry.partitioned.map_or("–", outcome).to_owned());
+        sheet.rows.push(row);
+    }
+    if entries.iter().all(|entry| entry.partitioned.is_none()) {
+        sheet.remove(PARTITIONS);
+    }
+    if entries.iter().all(|entry| verdict(entry).is_none()) {
+        sheet.remove(VERDICT);
+    }
+    sheet
+}
+
+fn verdict(entry: &Entry<'_>) -> Option<String> {
+    match &entry.verdict {
+        Some(verdict) => Some(medians::verdict(verdict)),
+        None => (!entry.is_eligible()).then(|| Verdict::Fail.label().to_owned()),
+    }
+}
+
+fn outcome(record: &RunRecord) -> &'static str {
+    if record.is_ok() {
+        "correct"
+    } else if !record.is_result() {
+        "no result"
+    } else if failures::has_lost_values(record) {
+        "loses values"
+    } else {
+        "failed"
+    }
+}
+
+/// Names the cheapest configuration by each cost.
+pub(crate) fn winners(ranking: &Ranking<'_>) -> Vec<String> {
+    COSTS.iter().filter_map(|cost| winner(ranking, cost)).collect()
+}
+
+/// A cost that some sweep has not measured has no winner.
+fn winner(ranking: &Ranking<'_>, cost: &MetricDef) -> Option<String> {
+    if ranking.entries.iter().any(|entry| entry.is_eligible() && entry.median(cost).is_none()) {
+        return None;
+    }
+    let best = ranking.winner(cost)?;
+    let is_undecided = best.verdict.as_ref().is_some_and(|verdict| verdict.verdict() == Verdict::Unclear);
+    let doubt = if is_undecided { ", but undecided" } else { "" };
+    Some(format!("fewest {}: {} ({}){doubt}", cost.label, best.sweep, best.name))
+}

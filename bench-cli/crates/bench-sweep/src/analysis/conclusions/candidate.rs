@@ -1,0 +1,99 @@
+//! A configuration that a decision can recommend, with all its runs.
+
+use std::cmp::Ordering;
+
+use crate::analysis::advice::{Assessed, assess};
+use crate::analysis::passing::{Judgement, NextRun, judge};
+use crate::analysis::runs::{Confirmation, Failure, FailureKind};
+use crate::analysis::{MetricDef, Series, SweepRuns};
+use crate::record::RunRecord;
+use crate::spec::{Limits, RunSpec};
+
+/// A configuration with its verdict.
+#[derive(Clone, Debug)]
+pub struct Candidate<'a> {
+    pub assessed: Assessed,
+    pub judgement: Judgement,
+    /// Its runs in the grid and after it. The judgement rests on all of them.
+    pub runs: Vec<&'a RunRecord>,
+    /// Its runs in the grid.
+    pub listed: Vec<&'a RunRecord>,
+    /// Whether one of its runs failed, and passed when it was repeated.
+    pub is_flaky: bool,
+    /// The latest check that has confirmed it within these limits.
+    pub confirmation: Option<&'a Confirmation>,
+}
+
+impl<'a> Candidate<'a> {
+    /// Judges each configuration of `series`, by ascending x.
+    pub(super) fn all(
+        series: &Series<'a>,
+        limits: &Limits,
+        sweep: &'a SweepRuns,
+        failures: &[Failure<'a>],
+    ) -> Vec<Candidate<'a>> {
+        let further = sweep.further();
+        let mut candidates = Vec::new();
+        for mut assessed in assess(series, limits) {
+            let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
+            let mut listed = runs.clone();
+            listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
+            let confirmation = find_confirmation(sweep, limits, &runs[0].run);
+            let is_flaky = is_flaky(failures, &runs[0].run);
+            let next_run = match NextRun::from(assessed.verdict) {
+                _ if confirmation.is_some() => NextRun::Within,
+                NextRun::Within if is_flaky => NextRun::Unknown,
+                predicted => predicted,
+            };
+            let judgement = judge(limits, &runs, next_run);
+            assessed.verdict = judgement.verdict();
+            candidates.push(Candidate { assessed, judgement, runs, listed, is_flaky, confirmation });
+        }
+        candidates
+    }
+
+    /// Returns one run of the configuration.
+    pub fn run(&self) -> &'a RunSpec {
+        &self.runs[0].run
+    }
+
+    /// Returns the runs whose medians tables and sentences show: those in `sweep.csv`, if it has any.
+    pub fn shown_runs(&self) -> &[&'a RunRecord] {
+        if self.listed.is_empty() { &self.runs } else { &self.listed }
+    }
+
+    /// Returns the median of `metric`, as tables show it.
+    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
+        Some(metric.spread(self.shown_runs().iter().copied())?.median)
+    }
+
+    /// Returns the median of msgs/op, or infinity if that was not measured.
+    pub fn messages(&self) -> f64 {
+        self.median(MetricDef::MSGS_PER_OP).unwrap_or(f64::INFINITY)
+    }
+
+    /// Orders those whose runs are all within the limits first, and then by messages.
+    pub(super) fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
+        let by_limits = other.judgement.is_within_limits().cmp(&self.judgement.is_within_limits());
+        by_limits.then(self.messages().total_cmp(&other.messages()))
+    }
+
+    /// Returns whether both are the same configuration of one decision.
+    pub fn is(&self, other: &Candidate<'_>) -> bool {
+        std::ptr::eq(self.runs[0], other.runs[0])
+    }
+}
+
+fn find_confirmation<'a>(sweep: &'a SweepRuns, limits: &Limits, run: &RunSpec) -> Option<&'a Confirmation> {
+    sweep.confirmations.iter().rev().find(|confirmation| {
+        confirmation.goal.bounds == limits.goal().bounds
+            && confirmation.runs.iter().any(|fresh| fresh.run.configuration() == run.configuration())
+    })
+}
+
+fn is_flaky(failures: &[Failure<'_>], run: &RunSpec) -> bool {
+    failures
+        .iter()
+        .filter(|failure| failure.kind == FailureKind::Flaky)
+        .any(|failure| failure.attempt.record.run.configuration() == run.configuration())
+}

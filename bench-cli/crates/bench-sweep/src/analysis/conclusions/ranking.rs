@@ -1,0 +1,205 @@
+//! Ranks several sweeps, each at its own answer.
+
+use bench_harness::settings::Settings;
+
+use super::curve::RowVerdict;
+use super::{Candidate, Conclusions, Decision, Scenario, decision};
+use crate::analysis::advice::Verdict;
+use crate::analysis::{MetricDef, Series};
+use crate::record::RunRecord;
+use crate::spec::{Limits, Names, RunSpec};
+
+/// The metrics by which a configuration is cheapest.
+pub const COSTS: &[&MetricDef] = &[MetricDef::MSGS_PER_OP, MetricDef::BYTES_PER_OP];
+
+/// The answers of all sweeps, in one scenario and for one set of limits.
+#[derive(Clone, Debug)]
+pub struct Ranking<'a> {
+    /// The limits and the scenario. Without limits only the scenario, which is empty if there is no other.
+    pub title: String,
+    /// For each sweep, its answer. Without limits, its cheapest configuration by each of [`COSTS`].
+    pub entries: Vec<Entry<'a>>,
+}
+
+/// A configuration of one sweep.
+#[derive(Clone, Debug)]
+pub struct Entry<'a> {
+    pub sweep: &'a str,
+    /// A name such as `hub at 100 ms`.
+    pub name: String,
+    pub runs: Vec<&'a RunRecord>,
+    /// `None` if there are no limits.
+    pub verdict: Option<RowVerdict>,
+    /// Its run with partitions, if it had one.
+    pub partitioned: Option<&'a RunRecord>,
+}
+
+/// A scenario of one sweep.
+struct Competitor<'c, 'a> {
+    sweep: &'a str,
+    scenario: &'c Scenario<'a>,
+}
+
+pub(super) fn all<'a>(sweeps: &[(&'a str, Conclusions<'a>)], limits: &[Limits]) -> Vec<Ranking<'a>> {
+    let fields = group_by_scenario(sweeps);
+    let conditions: Vec<RunSpec> = fields.iter().map(|field| conditions(field[0].scenario)).collect();
+    let names = Names::among(&conditions);
+    let mut rankings = Vec::new();
+    if limits.is_empty() {
+        for (field, run) in fields.iter().zip(&conditions) {
+            let entries = field.iter().flat_map(|competitor| cheapest_entries(competitor, field)).collect();
+            rankings.push(Ranking { title: names.setting_labels(run).join(", "), entries });
+        }
+    }
+    for (index, limits) in limits.iter().enumerate() {
+        for (field, run) in fields.iter().zip(&conditions) {
+            let settings =
+                if mixes_topologies(field) { &run.settings } else { &field[0].scenario.run().settings };
+            let (title, _) = decision::title(*limits, vec![settings], &names.setting_labels(run));
+            let entries =
+                field.iter().filter_map(|competitor| answer_entry(competitor, index, field)).collect();
+            rankings.push(Ranking { title, entries });
+        }
+    }
+    rankings
+}
+
+/// Groups the scenarios of all sweeps whose designs compete.
+fn group_by_scenario<'c, 'a>(sweeps: &'c [(&'a str, Conclusions<'a>)]) -> Vec<Vec<Competitor<'c, 'a>>> {
+    let mut fields: Vec<Vec<Competitor<'c, 'a>>> = Vec::new();
+    for (sweep, conclusions) in sweeps {
+        for scenario in conclusions.scenarios() {
+            let competitor = Competitor { sweep, scenario };
+            match fields.iter_mut().find(|field| conditions(field[0].scenario) == conditions(scenario)) {
+                Some(field) => field.push(competitor),
+                None => fields.push(vec![competitor]),
+            }
+        }
+    }
+    fields
+}
+
+/// Returns a run with only what designs must share to compete. A node may choose its topology, so that is left out.
+fn conditions(scenario: &Scenario<'_>) -> RunSpec {
+    let run = scenario.run();
+    let settings = Settings { topology: Settings::default().topology, ..run.settings.clone() };
+    RunSpec { settings, ..RunSpec::of(run.engine, crate::spec::Node::Bundled) }
+}
+
+fn mixes_topologies(field: &[Competitor<'_, '_>]) -> bool {
+    let first = field[0].scenario.run().settings.topology;
+    field.iter().any(|competitor| competitor.scenario.run().settings.topology != first)
+}
+
+impl Competitor<'_, '_> {
+    /// Names one of its configurations, with the topology if others in the `field` have another.
+    fn name(&self, configuration: String, field: &[Competitor<'_, '_>]) -> String {
+        if mixes_topologies(field) {
+            format!("{configuration}, {}", self.scenario.run().settings.topology)
+        } else {
+            configuration
+        }
+    }
+}
+
+/// Returns the competitor's answer within the limits with this index, or else the configuration that comes closest.
+fn answer_entry<'a>(
+    competitor: &Competitor<'_, 'a>,
+    index: usize,
+    field: &[Competitor<'_, 'a>],
+) -> Option<Entry<'a>> {
+    let decision = &competitor.scenario.decisions()[index];
+    let recommendation = decision.recommendation();
+    let candidate = recommendation.map(|answer| &answer.best).or_else(|| closest(decision))?;
+    Some(Entry {
+        sweep: competitor.sweep,
+        name: competitor.name(candidate.assessed.configuration(), field),
+        runs: candidate.shown_runs().to_vec(),
+        verdict: Some(RowVerdict::new(candidate, decision)),
+        partitioned: recommendation.and_then(|answer| Some(answer.partitioned.as_ref()?.record)),
+    })
+}
+
+/// Finds the candidate with the best judgement, and then with the fewest messages or the smallest miss.
+fn closest<'d, 'a>(decision: &'d Decision<'a>) -> Option<&'d Candidate<'a>> {
+    decision.candidates().iter().min_by(|a, b| {
+        let by_miss = miss(a, decision).total_cmp(&miss(b, decision));
+        a.judgement.cmp(&b.judgement).then(by_miss).then(a.messages().total_cmp(&b.messages()))
+    })
+}
+
+/// Returns the highest ratio of a metric to its limit, or 1 if all are below.
+fn miss(candidate: &Candidate<'_>, decision: &Decision<'_>) -> f64 {
+    decision.limits().goal().loads(&candidate.runs).iter().map(|(_, load)| *load).fold(1.0, f64::max)
+}
+
+/// Returns the competitor's cheapest configuration by each cost, without duplicates.
+fn cheapest_entries<'a>(competitor: &Competitor<'_, 'a>, field: &[Competitor<'_, 'a>]) -> Vec<Entry<'a>> {
+    let entries: Vec<Entry<'a>> = competitor
+        .scenario
+        .series()
+        .iter()
+        .flat_map(|series| entries_of(series, competitor, field))
+        .collect();
+    let mut best: Vec<&Entry<'a>> = COSTS.iter().filter_map(|cost| cheapest(&entries, cost)).collect();
+    if best.is_empty() {
+        // A sweep without any cost, such as a table of latencies, is listed all the same.
+        best.extend(entries.iter().min_by_key(|entry| entry.tier()));
+    }
+    best.dedup_by(|a, b| std::ptr::eq(*a, *b));
+    best.into_iter().cloned().collect()
+}
+
+fn entries_of<'a>(
+    series: &Series<'a>,
+    competitor: &Competitor<'_, 'a>,
+    field: &[Competitor<'_, 'a>],
+) -> Vec<Entry<'a>> {
+    let points = series.by_x().into_iter();
+    points
+        .map(|point| Entry {
+            sweep: competitor.sweep,
+            name: competitor.name(format!("{} at {}", series.subject, point.label), field),
+            runs: series.at(point.x).collect(),
+            verdict: None,
+            partitioned: None,
+        })
+        .collect()
+}
+
+impl<'a> Ranking<'a> {
+    /// Returns the configuration with the lowest `cost` among those that pass, or else among those that may.
+    pub fn winner(&self, cost: &MetricDef) -> Option<&Entry<'a>> {
+        cheapest(&self.entries, cost).filter(|entry| entry.is_eligible())
+    }
+}
+
+impl Entry<'_> {
+    /// Returns the median of `metric` over the runs.
+    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
+        metric.spread(self.runs.iter().copied()).map(|spread| spread.median)
+    }
+
+    /// Returns whether every run is correct, and within the limits if there are any.
+    pub fn is_eligible(&self) -> bool {
+        match &self.verdict {
+            Some(verdict) => verdict.judgement.is_within_limits(),
+            None => self.runs.iter().all(|run| run.is_ok()),
+        }
+    }
+
+    /// Returns a key that is lower for configurations that are more certain to pass.
+    fn tier(&self) -> (bool, bool) {
+        let is_undecided = self
+            .verdict
+            .as_ref()
+            .is_some_and(|verdict| !verdict.is_recommended && verdict.verdict() != Verdict::Pass);
+        (!self.is_eligible(), is_undecided)
+    }
+}
+
+/// Finds the lowest `cost` within the best tier that has measured it.
+fn cheapest<'e, 'a>(entries: &'e [Entry<'a>], cost: &MetricDef) -> Option<&'e Entry<'a>> {
+    let measured = entries.iter().filter_map(|entry| Some((entry, entry.median(cost)?)));
+    measured.min_by(|a, b| a.0.tier().cmp(&b.0.tier()).then(a.1.total_cmp(&b.1))).map(|(entry, _)| entry)
+}

@@ -1,0 +1,76 @@
+//! Why a check did not confirm the configuration that a search had found best.
+
+use super::Candidate;
+use crate::analysis::runs::Check;
+use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::RunRecord;
+use crate::spec::Limits;
+
+#[derive(Clone, Debug)]
+pub struct Rejection<'a> {
+    pub candidate: Candidate<'a>,
+    /// The number of the check's runs.
+    pub fresh_runs: usize,
+    pub objection: Objection,
+}
+
+/// What the fresh runs of a check have shown.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Objection {
+    /// This many were not correct.
+    Failed(usize),
+    /// `runs` of them missed the limit on `metric`.
+    Missed { runs: usize, metric: &'static MetricDef, highest: f64 },
+    /// All were within the limits, but too close to one.
+    TooClose,
+}
+
+impl<'a> Rejection<'a> {
+    /// Lists the checks within `limits` that rejected one of `candidates`, where the sweep has `recommended` another.
+    pub(super) fn all(
+        sweep: &SweepRuns,
+        limits: &Limits,
+        candidates: &[Candidate<'a>],
+        recommended: Option<&Candidate<'a>>,
+    ) -> Vec<Rejection<'a>> {
+        let mut rejections = Vec::new();
+        for check in sweep.checks.iter().filter(|check| check.goal.bounds == limits.goal().bounds) {
+            let Some(checked) = check.runs.first().map(|fresh| fresh.run.configuration()) else { continue };
+            let Some(candidate) = candidates.iter().find(|other| other.run().configuration() == checked)
+            else {
+                continue;
+            };
+            let Some(objection) = Objection::new(check, limits) else { continue };
+            // A resumed `tune` keeps only its latest confirmation, so an earlier one looks like a rejection.
+            let may_be_superseded = sweep.tuned.is_some()
+                && recommended.is_some_and(|best| best.messages() <= candidate.messages());
+            if objection == Objection::TooClose && (candidate.confirmation.is_some() || may_be_superseded) {
+                continue;
+            }
+            rejections.push(Rejection {
+                candidate: candidate.clone(),
+                fresh_runs: check.runs.len(),
+                objection,
+            });
+        }
+        rejections
+    }
+}
+
+impl Objection {
+    /// Returns `None` for a check that was cut short before any run spoke against its configuration.
+    fn new(check: &Check, limits: &Limits) -> Option<Objection> {
+        let evidence: Vec<&RunRecord> = limits.evidence(&check.runs);
+        let failed = evidence.iter().filter(|run| !run.is_ok()).count();
+        if failed > 0 {
+            return Some(Objection::Failed(failed));
+        }
+        let goal = limits.goal();
+        if let Some(&metric) = goal.missed_by(&evidence).first() {
+            let runs = evidence.iter().filter(|run| goal.missed_by(&[run]).contains(&metric)).count();
+            let highest = metric.spread(evidence.iter().copied())?.max;
+            return Some(Objection::Missed { runs, metric, highest });
+        }
+        (check.is_complete && !evidence.is_empty()).then_some(Objection::TooClose)
+    }
+}

@@ -1,0 +1,115 @@
+//! The one rule that says whether a configuration passes.
+//!
+//! A configuration passes if at least two runs count, all of them are correct and within the limits, and the next run
+//! is expected to be so too. Tables, recommendations, gates and the search all call [`judge`]. They differ only in how
+//! they predict the next run: by a prediction interval ([`super::advice::assess`]), or by the fresh runs of a check.
+
+use super::advice::{PROOF, Verdict};
+use crate::record::RunRecord;
+use crate::spec::Limits;
+
+/// Where the next run of a configuration is expected, relative to the limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NextRun {
+    Within,
+    Unknown,
+    Beyond,
+}
+
+/// What the runs of a configuration show, best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Judgement {
+    Passed,
+    /// Every run was within the limits, but they are too few or too close to a limit to speak for the next.
+    WithinSoFar,
+    /// No run counts: there is none, or the runner failed, or a busy machine can explain each miss.
+    NoEvidence,
+    /// Some runs missed a limit, or lack a limited metric.
+    Mixed,
+    /// The runs were correct, but the next one is expected to miss a limit.
+    Missed,
+    /// A run was not correct.
+    Failed,
+}
+
+/// Judges the `runs` of one configuration.
+pub fn judge(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) -> Judgement {
+    let evidence = limits.evidence(runs.iter().copied());
+    if evidence.is_empty() {
+        return Judgement::NoEvidence;
+    }
+    if evidence.iter().any(|run| !run.is_ok()) {
+        return Judgement::Failed;
+    }
+    if next_run == NextRun::Beyond || evidence.iter().all(|run| limits.are_exceeded_by(run)) {
+        return Judgement::Missed;
+    }
+    if !evidence.iter().all(|run| limits.are_met_by(run)) {
+        return Judgement::Mixed;
+    }
+    let is_complete = evidence.len() > 1 && runs.iter().all(|run| run.is_result());
+    let is_predicted = next_run == NextRun::Within || evidence.len() >= PROOF;
+    if is_complete && is_predicted { Judgement::Passed } else { Judgement::WithinSoFar }
+}
+
+impl Judgement {
+    /// Returns whether runs count, and all of them were correct and within the limits.
+    pub fn is_within_limits(self) -> bool {
+        matches!(self, Judgement::Passed | Judgement::WithinSoFar)
+    }
+
+    /// Returns whether a run speaks against the configuration, so that further runs cannot make it pass.
+    pub fn is_ruled_out(self) -> bool {
+        matches!(self, Judgement::Mixed | Judgement::Missed | Judgement::Failed)
+    }
+
+    /// Returns the three-valued verdict that files and the library have.
+    pub fn verdict(self) -> Verdict {
+        match self {
+            Judgement::Passed => Verdict::Pass,
+            Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed => Verdict::Unclear,
+            Judgement::Missed | Judgement::Failed => Verdict::Fail,
+        }
+    }
+}
+
+impl From<Verdict> for NextRun {
+    fn from(verdict: Verdict) -> NextRun {
+        match verdict {
+            Verdict::Pass => NextRun::Within,
+            Verdict::Unclear => NextRun::Unknown,
+            Verdict::Fail => NextRun::Beyond,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::{failed, with_max};
+    use crate::record::Status;
+
+    /// Judges runs with these max latencies, and then `others`, by the limits of 3d: max < 600 ms.
+    fn judged(max_ms: &[u64], others: &[RunRecord], next_run: NextRun) -> Judgement {
+        let records: Vec<RunRecord> = (1..).zip(max_ms).map(|(run, &max)| with_max(100, run, max)).collect();
+        let runs: Vec<&RunRecord> = records.iter().chain(others).collect();
+        judge(&Limits::CHALLENGES[0], &runs, next_run)
+    }
+
+    #[test]
+    fn a_pass_needs_two_runs_and_a_prediction() {
+        assert_eq!(judged(&[500, 510], &[], NextRun::Within), Judgement::Passed);
+        assert_eq!(judged(&[500, 510], &[], NextRun::Unknown), Judgement::WithinSoFar);
+        assert_eq!(judged(&[500], &[], NextRun::Within), Judgement::WithinSoFar);
+        assert_eq!(judged(&[599; PROOF], &[], NextRun::Unknown), Judgement::Passed);
+        assert_eq!(judged(&[], &[], NextRun::Within), Judgement::NoEvidence);
+    }
+
+    #[test]
+    fn no_prediction_outweighs_a_run() {
+        let lost = [failed(100, 3, Status::LostValues)];
+        assert_eq!(judged(&[500, 510], &lost, NextRun::Within), Judgement::Failed);
+        assert_eq!(judged(&[500, 600], &[], NextRun::Within), Judgement::Mixed);
+        assert_eq!(judged(&[600, 610], &[], NextRun::Within), Judgement::Missed);
+    }
+}

@@ -1,0 +1,55 @@
+//! Removes the answer of a sweep whose runs are replaced, but no file that the user has put there.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+
+use super::manifest::{FILE, FOLDER};
+use super::{PARTITIONS, PATCHES, SEARCH};
+use crate::campaign::sweep::folder::{self, files_in};
+use crate::campaign::tune;
+
+/// Lists the files in the answer of `sweep` that no sweep wrote.
+pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
+    if !sweep.join(FILE).exists() {
+        return Vec::new();
+    }
+    let mut foreign = Vec::new();
+    for entry in files_in(&sweep.join(FOLDER)) {
+        if entry == sweep.join(SEARCH) || entry == sweep.join(PARTITIONS) {
+            let checks = tune::check_folders(&entry);
+            let mut others = folder::foreign_files_of_part(&entry);
+            others.retain(|file| !checks.contains(file));
+            foreign.extend(others);
+            foreign.extend(checks.iter().flat_map(|check| folder::foreign_files_of_part(check)));
+        } else if entry == sweep.join(PATCHES) {
+            foreign.extend(files_in(&entry).into_iter().filter(|file| !is_stored_patch(file, sweep)));
+        } else if entry != sweep.join(FILE) && entry != sweep.join(format!("{FILE}.new")) {
+            foreign.push(entry);
+        }
+    }
+    foreign
+}
+
+/// Returns whether `file` is named like the patch of a configuration: it begins with a parameter of the sweep.
+fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
+    let Some(stem) = file.file_name().and_then(|name| name.to_str()?.strip_suffix(".patch")) else {
+        return false;
+    };
+    // A sweep is often replaced because its description is damaged.
+    let Ok(Some(spec)) = folder::spec_in(sweep) else { return true };
+    spec.grid
+        .axes
+        .iter()
+        .any(|(parameter, _)| stem.starts_with(&crate::spec::names::plain_name(parameter.name())))
+}
+
+/// Removes the answer of `sweep`. The caller has checked that it has no [`foreign_files`].
+pub(crate) fn remove(sweep: &Path) -> anyhow::Result<()> {
+    let folder = sweep.join(FOLDER);
+    if sweep.join(FILE).exists() {
+        fs::remove_dir_all(&folder).with_context(|| format!("cannot remove {}", folder.display()))?;
+    }
+    Ok(())
+}

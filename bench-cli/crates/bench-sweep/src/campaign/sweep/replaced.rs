@@ -1,0 +1,56 @@
+//! Keeps the attempts that a later one replaces: their rows in `attempts.csv`, and the files of those that failed.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+
+use super::folder::replace_file;
+use crate::record::attempts::{self, ATTEMPTS_FILE, Replaced, is_same_attempt};
+
+/// Adds those of `replaced` to the file in `folder` that it does not have yet.
+pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()> {
+    if replaced.is_empty() {
+        return Ok(());
+    }
+    let mut stored = attempts::read(folder)?;
+    for attempt in replaced {
+        if !stored.iter().any(|other| is_same_attempt(&other.record, &attempt.record)) {
+            stored.push(attempt);
+        }
+    }
+    replace_file(&folder.join(ATTEMPTS_FILE), &attempts::to_csv(&stored))
+}
+
+/// Forgets the attempts of a sweep whose runs are replaced.
+pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
+    let file = folder.join(ATTEMPTS_FILE);
+    if is_ours(&file) {
+        fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
+    }
+    Ok(())
+}
+
+/// Returns whether `file` has the columns of a sweep.
+pub(super) fn is_ours(file: &Path) -> bool {
+    crate::record::csv_file::may_be_one(file)
+}
+
+/// Renames the directory of a failed attempt to `NAME-failed`, or `NAME-failed-2` and so on. Returns the new path.
+pub(super) fn set_aside(directory: &Path) -> anyhow::Result<PathBuf> {
+    let mut aside = with_suffix(directory, "-failed");
+    for number in 2.. {
+        if !aside.exists() {
+            break;
+        }
+        aside = with_suffix(directory, &format!("-failed-{number}"));
+    }
+    fs::rename(directory, &aside).with_context(|| format!("cannot rename {}", directory.display()))?;
+    Ok(aside)
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut path = path.as_os_str().to_owned();
+    path.push(suffix);
+    path.into()
+}

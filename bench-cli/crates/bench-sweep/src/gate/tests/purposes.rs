@@ -1,0 +1,127 @@
+//! What a failed attempt of each purpose does to each gate.
+
+use bench_test::options::value::Value;
+
+use super::*;
+use crate::analysis::runs::{Check, PatchBase, Purpose};
+use crate::examples::failed;
+use crate::record::attempts::{Replaced, RetryReason};
+
+/// The timeout of the source, which the grid lacks.
+const WRITTEN_MS: u64 = 250;
+
+/// Returns the runs of a source that is correct in the grid and as it is written.
+fn correct(sweep: &StoredSweep) -> SweepRuns {
+    let mut runs = SweepRuns::from_rows(&sweep.records);
+    runs.written = vec![("batch_timeout".to_owned(), Value::Duration(Duration::from_millis(WRITTEN_MS)))];
+    runs.patch_base = Some(PatchBase { source: ".".into(), sweep: "new".into() });
+    runs.add(Purpose::AsWritten, [example(WRITTEN_MS, 1)]);
+    runs
+}
+
+/// Returns the answers of `--fail-if` with a threshold and with `unmet`, of `--fail-on-regression` and of `parity`.
+fn gates(sweep: &StoredSweep, runs: &SweepRuns) -> [Gate; 4] {
+    let baseline = steady("new");
+    let baseline_runs = correct(&baseline);
+    let before = GatedSweep::new("old", &baseline, &baseline_runs);
+    let after = GatedSweep::new("new", sweep, runs);
+    let conclusions = conclude(runs, View::new(&Limits::CHALLENGES[1..]));
+    let [threshold, unmet] = ["msgs_per_op > 100", "unmet"]
+        .map(|condition| conditions(&after, &[condition.parse().unwrap()], &conclusions));
+    let question = (&CompareOptions::default(), &[][..]);
+    let regression = regression(&before, std::slice::from_ref(&after), question, Required::All).remove(0);
+    [threshold, unmet, regression, parity(&before, &after, Required::All)]
+}
+
+#[track_caller]
+fn assert_all_say(runs: &SweepRuns, answer: &str, words: &str) {
+    for gate in gates(&steady("new"), runs) {
+        let said = format!("{gate:?}");
+        assert!(said.starts_with(answer) && said.contains(words), "{said}");
+    }
+    assert_eq!(has_failed(runs), answer == "Fail");
+}
+
+fn lost(timeout: u64) -> RunRecord {
+    failed(timeout, 2, Status::LostValues)
+}
+
+fn with_replaced(purpose: Purpose, record: RunRecord, reason: RetryReason) -> SweepRuns {
+    let mut runs = correct(&steady("new"));
+    runs.add_replaced(purpose, Replaced { record, reason });
+    runs
+}
+
+fn with_last(purpose: Purpose, record: RunRecord) -> SweepRuns {
+    let mut runs = correct(&steady("new"));
+    match purpose {
+        Purpose::Check => runs.checks.push(Check {
+            goal: Limits::CHALLENGES[1].goal(),
+            runs: vec![record],
+            is_complete: true,
+        }),
+        _ => runs.add(purpose, [record]),
+    }
+    runs
+}
+
+#[test]
+fn a_sweep_without_failures_passes_every_gate() {
+    assert_all_say(&correct(&steady("new")), "Pass", "");
+}
+
+#[test]
+fn a_failure_in_the_grid_fails_every_gate() {
+    let sweep = ended(steady("new"), 200, &[2], Status::LostValues);
+    let runs = correct(&sweep);
+    assert!(gates(&sweep, &runs).iter().all(|gate| matches!(gate, Gate::Fail(_))) && has_failed(&runs));
+}
+
+#[test]
+fn a_failure_of_the_source_as_written_fails_every_gate_whoever_found_it() {
+    for purpose in [Purpose::AsWritten, Purpose::Search, Purpose::Check] {
+        assert_all_say(
+            &with_last(purpose, lost(WRITTEN_MS)),
+            "Fail",
+            "the source as it is written failed in 1 run",
+        );
+    }
+}
+
+#[test]
+fn a_failure_that_did_not_repeat_leaves_every_gate_undecided() {
+    for (purpose, timeout) in [(Purpose::Grid, 200), (Purpose::AsWritten, WRITTEN_MS)] {
+        for reason in [RetryReason::FailedBesideOthers, RetryReason::Requested, RetryReason::Duplicate] {
+            assert_all_say(&with_replaced(purpose, lost(timeout), reason), "Undecided", "--force --jobs 1");
+        }
+    }
+}
+
+#[test]
+fn a_failure_of_the_search_or_with_partitions_stands_beside_every_pass() {
+    let searched = "does not cover 1 failed run of the search";
+    for purpose in [Purpose::Search, Purpose::Check] {
+        assert_all_say(&with_last(purpose, lost(900)), "Pass", searched);
+        assert_all_say(&with_replaced(purpose, lost(900), RetryReason::FailedBesideOthers), "Pass", searched);
+    }
+    let partitioned = with_last(Purpose::Partitions, lost(WRITTEN_MS));
+    assert_all_say(&partitioned, "Pass", "does not cover 1 failed run with partitions");
+}
+
+#[test]
+fn an_attempt_that_says_nothing_about_the_node_changes_no_gate() {
+    for reason in [RetryReason::SlowStart, RetryReason::NoResult, RetryReason::Rebuilt] {
+        assert_all_say(&with_replaced(Purpose::Grid, failed(200, 2, Status::Crashed), reason), "Pass", "");
+    }
+}
+
+#[test]
+fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
+    let mut damaged = correct(&steady("new"));
+    let mut unmeasured = SweepRuns::from_rows(damaged.grid());
+    unmeasured.written.clone_from(&damaged.written);
+    unmeasured.patch_base.clone_from(&damaged.patch_base);
+    assert_all_say(&unmeasured, "Undecided", "has not measured the source as it is written");
+    damaged.unreadable.push("cannot read attempts.csv".to_owned());
+    assert_all_say(&damaged, "Undecided", "cannot read attempts.csv");
+}
