@@ -11,6 +11,8 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, ValueEnum};
 
+#[cfg(unix)]
+use crate::batcher::relay::run as run_batcher;
 use crate::storage::Disk;
 use crate::{Config, StrategyKind, Target, runtime};
 
@@ -46,6 +48,13 @@ struct Args {
     /// Wait for the disk at each write to the log, so that nothing is lost in a power failure either
     #[arg(long, requires = "data_dir")]
     fsync: bool,
+
+    /// Run another node, PROGRAM, and send what it writes to each peer as one message for each --batch-timeout
+    #[arg(long, requires = "program")]
+    batcher: bool,
+    /// With --batcher: the node's program and its arguments
+    #[arg(requires = "batcher", trailing_var_arg = true)]
+    program: Vec<OsString>,
 }
 
 /// Returns the command-line definition, for help and shell completions.
@@ -90,11 +99,15 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(timeout) => timeout,
         Err(message) => Args::command().error(ErrorKind::ValueValidation, message).exit(),
     });
+    let batch_timeout = batch_timeout.unwrap_or(Config::default().batch_timeout);
+    if let [program, arguments @ ..] = &args.program[..] {
+        return run_batcher(batch_timeout, program, arguments);
+    }
     let config = Config {
         strategy: args
             .strategy()
             .unwrap_or_else(|why| Args::command().error(ErrorKind::ArgumentConflict, why).exit()),
-        batch_timeout: batch_timeout.unwrap_or(Config::default().batch_timeout),
+        batch_timeout,
     };
     let disk = args
         .data_dir
@@ -108,6 +121,11 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+#[cfg(not(unix))]
+fn run_batcher(_: Duration, _: &OsString, _: &[OsString]) -> ExitCode {
+    Args::command().error(ErrorKind::InvalidValue, "--batcher needs Linux or macOS").exit()
 }
 
 /// Parses a duration with a unit. Zero needs none. Any other plain number is refused, because it could be

@@ -69,12 +69,15 @@
 //! | `link` | reliable delivery to one peer: sender, receiver, round-trip time |
 //! | [`storage`] | the write-ahead log; only the runtime opens files |
 //! | `rng` | seeded jitter |
+//! | `batcher` | batches the messages of any other node, whose program it starts |
 //! | [`command`] | the command line of `node` and `bench-cli node` |
 //!
 //! Modules without a link are private: `cargo doc --document-private-items` shows them.
 
 #![warn(missing_docs)]
 
+#[doc(hidden)]
+pub mod batcher;
 pub mod command;
 mod compat;
 mod config;

@@ -14,6 +14,7 @@ mod props;
 
 mod agreement;
 mod answer;
+mod batcher;
 mod check;
 mod cli;
 mod compare;

@@ -3,6 +3,8 @@
 // A test that cannot continue should panic.
 #![allow(clippy::unwrap_used)]
 
+#[cfg(unix)]
+mod batcher;
 mod faultless;
 mod faults;
 mod handler;

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
+use bench_sweep::campaign::answer::Freedom;
 use bench_sweep::campaign::answer::Reach;
 use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
@@ -12,7 +13,9 @@ use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::errln;
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::flags::shared::BatcherArgs;
 use bench_test::flags::shared::{BuildArgs, LaunchArgs, SourceArgs};
+use bench_test::options::batcher;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
@@ -96,6 +99,8 @@ struct ProgramArgs {
     bin: Option<PathBuf>,
     #[command(flatten)]
     launch: LaunchArgs,
+    #[command(flatten)]
+    batcher: BatcherArgs,
     /// Arguments of your node, as in --node-args
     #[arg(last = true, value_name = "ARGS", hide_short_help = true)]
     trailing_args: Vec<String>,
@@ -123,7 +128,13 @@ pub(crate) fn strategies_help(default: &str) -> String {
 impl ProgramArgs {
     /// Converts these flags into the node table of a `sweep.toml`.
     fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
-        let ProgramArgs { source, bin, launch: LaunchArgs { node_args, node_env }, trailing_args } = self;
+        let ProgramArgs {
+            source,
+            bin,
+            launch: LaunchArgs { node_args, node_env },
+            batcher: BatcherArgs { batcher },
+            trailing_args,
+        } = self;
         let invalid =
             |flag: &str, error: anyhow::Error| UsageError::new(format!("invalid {flag}: {error:#}"));
         let args = node_args.as_deref().map(ArgsTemplate::from_str).transpose();
@@ -133,6 +144,7 @@ impl ProgramArgs {
             args = Some(all.map_err(|error| UsageError::caused_by(&error))?);
         }
         let env = node_env.iter().map(|(name, value)| EnvTemplate::from_str(&format!("{name}={value}")));
+        let env = batcher.then(|| Ok(batcher::template())).into_iter().chain(env);
         let env = env.collect::<Result<_, _>>().map_err(|error| invalid("--node-env", error))?;
         Ok(NodeTable { bin: source.source.clone().or(bin.clone()), label, args, env })
     }
@@ -247,7 +259,13 @@ impl DescriptionArgs {
             (&self.node.program.source.vary, self.challenge.as_ref().map(|(name, _)| name.as_str()));
         source::open(
             description,
-            &source::Given { vary, challenge, has_command: build.command.is_some(), is_resumed },
+            &source::Given {
+                vary,
+                challenge,
+                has_command: build.command.is_some(),
+                is_resumed,
+                has_timeouts: self.batch_timeout.is_some(),
+            },
             mode,
         )
     }
@@ -307,13 +325,13 @@ impl DescriptionArgs {
         Ok(spec)
     }
 
-    /// Returns which batch timeouts the search after the grid of `spec` may try.
-    pub(crate) fn reach(&self, spec: &SweepSpec) -> Reach {
-        if self.batch_timeout.is_none() && spec.has_default_timeouts() {
-            Reach::AnyTimeout
-        } else {
-            Reach::Listed
-        }
+    /// Returns what the runs after the grid of `spec` may vary.
+    pub(crate) fn freedom(&self, spec: &SweepSpec, node: &KeptNode, settings: &SettingsArgs) -> Freedom {
+        let is_default = |ValueList(timeouts): &ValueList| timeouts == DEFAULT_BATCH_TIMEOUTS;
+        let has_defaults = spec.has_default_timeouts() || node.batcher_timeouts().is_some_and(is_default);
+        let reach =
+            if self.batch_timeout.is_none() && has_defaults { Reach::AnyTimeout } else { Reach::Listed };
+        Freedom { reach, of_topology: !settings.given.contains_key("topology") }
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.
@@ -379,7 +397,7 @@ impl DescriptionArgs {
             .source
             .source
             .as_ref()
-            .map(|_| SourceTable { bin: program.bin.clone(), vary: Vec::new() });
+            .map(|_| SourceTable { bin: program.bin.clone(), ..SourceTable::default() });
         Ok(Description {
             file,
             build: Build { command: build.command.clone(), source, start_date: None },

@@ -11,10 +11,12 @@ use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::errln;
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::options::batcher::BATCHER_VARIABLE;
 use bench_test::options::list;
 use bench_test::options::setting_table::SettingDef;
 use bench_test::options::shell;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_test::options::usage::SOURCE_VARIABLE;
 
 /// Warns that `flag` has no effect. `why` is printed directly after the words "has no effect".
 pub(crate) fn warn(flag: &str, why: &str) {
@@ -53,7 +55,7 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
         Some(args) => errln!("warning: --bin does not get the bundled node's arguments of --spec: {args}"),
         None => {}
     }
-    let own = file.node.env.iter().filter(|old| old.name() != bench_test::options::usage::SOURCE_VARIABLE);
+    let own = file.node.env.iter().filter(|old| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&old.name()));
     for lost in own.filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
         let flag = shell::quote(&lost.to_string()).into_owned();
         errln!("warning: a variable of --spec is dropped; to keep it, add --node-env {flag}");

@@ -2,16 +2,26 @@
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
+use bench_sweep::analysis;
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::spec::Parameter;
+use bench_sweep::spec::description::Build;
 use bench_sweep::spec::description::Description;
+use bench_sweep::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
+use bench_sweep::spec::parameter::NO_BATCH_TIMEOUT;
+use bench_sweep::spec::{Limits, SweepSpec};
+use bench_test::challenge::RunLimits;
 use bench_test::errln;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_test::options::value_list::ValueList;
 use bench_test::signals;
+use bench_test::source::{Aim, Found, Timer};
 use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
+use std::path::Path;
+use std::time::Duration;
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]
@@ -27,6 +37,8 @@ pub(super) struct Given<'a> {
     pub challenge: Option<&'a str>,
     pub has_command: bool,
     pub is_resumed: bool,
+    /// Whether `--batch-timeout` is on the command line.
+    pub has_timeouts: bool,
 }
 
 /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
@@ -34,6 +46,7 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     let Description { file, build, .. } = description;
     file.node.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
     let path = file.node.bin.clone().unwrap_or_default();
+    let lacked_timeout = restore_timeouts(file, build, given);
     let (Some(recipe), Some(table)) = (build.recipe(&path), &build.source) else {
         ensure!(
             given.vary.is_empty(),
@@ -66,24 +79,66 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     provisional.node.env.push(recipe.variable(&source.varied()));
     let spec =
         provisional.resolve(EngineKind::Simulated, 0).map_err(|error| UsageError::caused_by(&error))?;
-    let (run, mut notes) = (spec.first_run()?, Vec::new());
+    let run = spec.first_run()?;
+    let mut found =
+        Found { timer: if table.is_retry_timer { Timer::Retry } else { Timer::Batch }, notes: Vec::new() };
     if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) {
-        let node = NodeCommand { bin: path.clone(), args: run.args.clone(), env: run.env.clone() };
         let is_decided = given.is_resumed && source.mentions_variable();
         let effort = if mode.is_dry_run || is_decided { Effort::ReadOnly } else { Effort::Experiment };
-        notes = source.find_timeout(
-            &Conditions { settings: &run.settings, node: &node, values: &run.values() },
-            effort,
-        )?;
+        if given.is_resumed && lacked_timeout {
+            found.timer = Timer::None;
+        } else {
+            found = find_timeout(&mut source, &spec, &path, effort)?;
+        }
     }
     if run.batch_timeout.is_none() && !file.parameters.contains_key(BATCH_TIMEOUT) {
-        notes.extend(source.fixed_timeout_note());
+        found.notes.extend(source.fixed_timeout_note());
     }
-    source.announce(&notes);
+    source.announce(&found);
     file.node.env.push(recipe.variable(&source.varied()));
     file.node.label.get_or_insert_with(|| source.name().to_owned());
-    build.source.iter_mut().for_each(|table| table.vary = source.anchors(&run.values()));
+    if let Some(table) = &mut build.source {
+        table.vary = source.anchors(&run.values());
+        table.is_retry_timer = found.timer == Timer::Retry;
+        if found.timer == Timer::None {
+            let listed =
+                file.parameters.insert(BATCH_TIMEOUT.to_owned(), ValueList(NO_BATCH_TIMEOUT.to_owned()));
+            table.batcher_timeouts = listed.or(Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())));
+        }
+    }
     Ok(KeptNode::new(build.clone(), Some(source)))
+}
+
+/// Undoes what an earlier sweep did on finding no batch timeout, since the node may have one by now, or a batcher.
+/// Returns whether that was so.
+fn restore_timeouts(file: &mut SpecFile, build: &mut Build, given: &Given<'_>) -> bool {
+    let stored = build.source.as_mut().and_then(|table| table.batcher_timeouts.take());
+    let is_none = file.parameters.get(BATCH_TIMEOUT).is_some_and(|list| list.0 == NO_BATCH_TIMEOUT);
+    if is_none && !given.has_timeouts && (stored.is_some() || file.node.has_batcher()) {
+        file.parameters.remove(BATCH_TIMEOUT);
+        file.parameters.extend(stored.clone().map(|timeouts| (BATCH_TIMEOUT.to_owned(), timeouts)));
+    }
+    stored.is_some()
+}
+
+fn find_timeout(source: &mut Source, spec: &SweepSpec, path: &Path, effort: Effort) -> anyhow::Result<Found> {
+    let run = spec.first_run()?;
+    let node = NodeCommand { bin: path.to_owned(), args: run.args.clone(), env: run.env.clone() };
+    let is_challenge = analysis::Conditions::of(&run.settings) == analysis::Conditions::Challenge;
+    let goals = if spec.limits.is_empty() && is_challenge { &Limits::CHALLENGES[..] } else { &spec.limits };
+    let limits: Vec<RunLimits> = goals
+        .iter()
+        .map(|&Limits { msgs_per_op, median, max, .. }| RunLimits { msgs_per_op, median, max })
+        .collect();
+    let listed = spec.outline()?.iter().filter_map(|run| run.batch_timeout).max();
+    // The search goes beyond the default timeouts.
+    let bounds = goals.iter().filter_map(Limits::timeout_bound_ms).filter(|_| spec.has_default_timeouts());
+    let longest = bounds.map(Duration::from_millis).chain(listed).max().unwrap_or_default();
+    let aim = Some(Aim { limits: &limits, longest });
+    source.find_timeout(
+        &Conditions { settings: &run.settings, node: &node, values: &run.values(), aim },
+        effort,
+    )
 }
 
 /// Checks that each varied constant has values, and finds a constant for each `--param` that nothing else uses.

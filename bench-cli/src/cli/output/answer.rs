@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bench_report::sentences::answer::{Line, resume_command};
+use bench_report::sentences::forecast::repeat_command;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer;
 use bench_test::options::shell;
@@ -46,6 +47,11 @@ pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path
             Line::Prose(text) => out!("{}", wrap::wrapped(text, width())),
             Line::Command(command) => outln!("    {}", invocation::as_typed(command, None)),
             Line::Patch(name) => outln!("    {}", apply_command(name, conclusions, folder)),
+            Line::Repeat(flags) => {
+                let (folder, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
+                let command = repeat_command(Path::new(&folder), flags);
+                outln!("    {}", invocation::as_typed(&command, start.as_deref()));
+            }
             Line::Resume(flags) => {
                 let (folder, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
                 let command = resume_command(conclusions, Path::new(&folder), flags);

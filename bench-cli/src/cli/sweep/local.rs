@@ -133,7 +133,8 @@ impl LocalSweep {
         // The runs that follow can take minutes, and the process may be killed meanwhile.
         reports.conclude(grid, |_, write| write().map(drop))?;
         let mut screen = Screen::new(args.runs.detail()).after_grid();
-        if let Err(error) = question.answer(args.description.reach(&self.spec), &mut screen) {
+        let freedom = args.description.freedom(&self.spec, &self.options.kept_node, &args.settings);
+        if let Err(error) = question.answer(freedom, &mut screen) {
             // The answer names the checks that it lacks.
             errln!("warning: the runs after the grid have ended early: {error:#}");
         }

@@ -6,6 +6,7 @@ use anyhow::bail;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, StoredSweep};
 use bench_sweep::campaign::tune::{self, Budget, TuneSpec};
 use bench_sweep::spec::Limits;
+use bench_sweep::spec::Parameter;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_test::options::engine::EngineKind;
@@ -40,6 +41,12 @@ impl TuneArgs {
             self.runs.mode(self.dry_run),
         )?;
         let file = &mut description.file;
+        if node.batcher_timeouts().is_some() && file.parameters.keys().all(|name| !is_of_user(name)) {
+            bail!(UsageError::new(
+                "the node has no batch timeout to tune. To batch its messages from outside, add --batcher. If it has a \
+                 timer, name that with --vary FILE:LINE:ms"
+            ));
+        }
         let limits: Limits = match file.limits.as_slice() {
             [] => DEFAULT_LIMIT.parse().map_err(anyhow::Error::msg)?,
             [only] => *only,
@@ -97,4 +104,8 @@ fn timeouts_within(limits: &Limits, is_bundled: bool) -> String {
     let all: Vec<String> =
         zero.into_iter().chain(doubling).chain([longest]).map(|ms| ms.to_string()).collect();
     all.join(",")
+}
+
+fn is_of_user(parameter: &str) -> bool {
+    matches!(Parameter::named(parameter), Ok(Parameter::User(_)))
 }

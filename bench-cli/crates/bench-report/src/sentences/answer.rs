@@ -9,6 +9,7 @@ use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::shell;
 
 use super::failures::has_lost_values;
+use super::forecast;
 use super::next_steps::limit_flags;
 use super::no_answer::{no_answer, obstacle};
 use bench_sweep::analysis::conclusions::{MissingCheck, Objection, Rejection};
@@ -32,6 +33,8 @@ pub enum Line {
     Patch(String),
     /// The command that resumes the sweep with these flags. It also depends on where the reader stands.
     Resume(Vec<String>),
+    /// The command that repeats the sweep in a new folder, with these flags.
+    Repeat(Vec<String>),
 }
 
 impl Line {
@@ -43,6 +46,7 @@ impl Line {
             Line::Prose(text) | Line::Command(text) => text.clone(),
             Line::Patch(name) => format!("git apply {}", shell::path(&folder.join(name))),
             Line::Resume(flags) => resume_command(conclusions, folder, flags),
+            Line::Repeat(flags) => forecast::repeat_command(folder, flags),
         }
     }
 }
@@ -57,6 +61,21 @@ pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[Str
 /// Returns the answer for each set of limits and each scenario. If there are too many, those that name no
 /// configuration are kept first.
 pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let mut lines = decided(conclusions);
+    lines.extend(outlook_lines(conclusions));
+    lines.extend(disclaimers(conclusions).map(Line::Prose));
+    lines
+}
+
+/// Returns what follows the verdicts on the node itself: the forecasts, or how to get them.
+pub(crate) fn outlook_lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let mut lines = forecast::way_on(conclusions);
+    lines.extend(conclusions.with_batcher().into_iter().flat_map(decided));
+    lines.extend(forecast::on_tree(conclusions.with_lines()));
+    lines
+}
+
+fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut decisions: Vec<_> = conclusions.decisions().map(|(_, decision)| decision).enumerate().collect();
     if conclusions.runs().tuned.is_some() && decisions.iter().any(|(_, decision)| is_confirmed(decision)) {
         // `tune` has chosen among the topologies, each of which is a scenario.
@@ -71,7 +90,6 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
     if omitted > 0 {
         answers.push(Line::Prose(format!("{omitted} more answers in summary.md")));
     }
-    answers.extend(disclaimers(conclusions).map(Line::Prose));
     answers
 }
 
@@ -94,7 +112,13 @@ fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = Str
 pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line> {
     let title = decision.title();
     let Some(recommended) = decision.recommendation() else {
-        let mut lines = vec![Line::Prose(format!("{title}: {}", no_answer(decision)))];
+        let has_batcher = decision.candidates().iter().any(|candidate| candidate.run().has_batcher());
+        let why = match decision.as_it_is() {
+            Some(node) => forecast::as_it_is(decision, node),
+            None if has_batcher => format!("with a batcher, {}", no_answer(decision)),
+            None => no_answer(decision),
+        };
+        let mut lines = vec![Line::Prose(format!("{title}: {why}"))];
         lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
         return lines;
     };
@@ -198,6 +222,9 @@ fn choice(
     recommended: &Recommendation<'_>,
     conclusions: &Conclusions<'_>,
 ) -> String {
+    if let Some(node) = decision.as_it_is() {
+        return forecast::as_it_is(decision, node);
+    }
     let best = &recommended.best;
     let name = best.assessed.configuration();
     let latencies = latencies(best, &decision.limits().goal());
@@ -206,12 +233,21 @@ fn choice(
     };
     let figures = format!("{cost}{}{latencies}{}", saving(recommended), fault_as_written(recommended));
     let verb = if recommended.is_as_written { "keep your" } else { "use" };
-    let advice = format!("{verb} {}: {figures}", values(recommended.run()));
+    let values = values(recommended.run());
+    let has_batcher = recommended.run().has_batcher();
+    let advice = if has_batcher {
+        forecast::batching(decision, &values, &figures)
+    } else if conclusions.runs().is_retry_timer {
+        format!("{verb} {values} for the retry timer: {figures}")
+    } else {
+        format!("{verb} {values}: {figures}")
+    };
     if recommended.confirmation.is_some() {
         return advice;
     }
     let outlook = outlook(decision, &conclusions.by_default_axis()[0].axis);
     match decision.choice() {
+        _ if has_batcher || conclusions.runs().is_retry_timer => format!("{advice}{outlook}"),
         Choice::Best(cheapest) if cheapest.is(best) && !best.listed.is_empty() => {
             format!("{name} passes with the fewest messages: {figures}{outlook}")
         }

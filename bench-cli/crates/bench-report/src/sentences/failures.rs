@@ -1,7 +1,5 @@
 //! Every attempt that failed, grouped by what it means and by its reason, and how many runs are ok.
 
-use std::fmt::Write as _;
-
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::series::Point;

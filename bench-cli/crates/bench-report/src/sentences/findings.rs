@@ -39,6 +39,9 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
             next: next_steps::all(scenario, decision, conclusions, sweep),
         });
     }
+    if let Some(last) = sections.last_mut() {
+        last.findings.extend(answer::outlook_lines(conclusions).iter().map(|line| line.text(conclusions)));
+    }
     sections
 }
 
@@ -57,6 +60,9 @@ fn findings(scenario: &Scenario<'_>, decision: &Decision<'_>, conclusions: &Conc
     let lines = answer::lines(decision, conclusions);
     let mut findings: Vec<String> =
         lines.iter().map(|line| line.text(conclusions).trim().to_owned()).collect();
+    if decision.as_it_is().is_some() {
+        return findings;
+    }
     if !matches!(decision.choice(), Choice::Indifferent) {
         for best in decision.advice().recommended() {
             let candidate = match decision.recommendation() {

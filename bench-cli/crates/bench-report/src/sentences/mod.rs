@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`answer`] | the value to use, and its evidence |
 //! | `no_answer` | why no value is recommended, and what must change |
+//! | [`forecast`] | what a node without a timeout needs, and what a batcher or a tree would give |
 //! | [`findings`] | the answer again, with the verdict on each configuration |
 //! | [`next_steps`] | the commands that would tell more |
 //! | [`failures`] | every attempt that failed, and why |
@@ -17,6 +18,7 @@ pub(crate) mod equation;
 pub mod failures;
 pub mod findings;
 pub(crate) mod fitted_lines;
+pub mod forecast;
 pub mod next_steps;
 mod no_answer;
 pub mod slopes;

@@ -94,6 +94,10 @@ pub(super) fn limit_flags(limits: &[Limits]) -> Vec<String> {
 /// Returns the sweep that gives fewer hops to a node that follows the suggested topology.
 fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
     decision.remedy().filter(|remedy| remedy.needs_other_topology)?;
+    let is_named = decision.start_of_tree().is_some_and(|start| !start.is_simulated());
+    if decision.is_too_short() || decision.needs_batching() || decision.on_tree().is_some() || is_named {
+        return None;
+    }
     let mut words =
         [PROGRAM, "sweep", "--spec", sweep.folder?, "--topology", "tree4,total"].map(str::to_owned).to_vec();
     words.extend(limit_flags(&[*decision.limits()]));

@@ -9,9 +9,9 @@ pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, sin
 
 /// Says why nothing is recommended.
 pub(super) fn no_answer(decision: &Decision<'_>) -> String {
-    let remedy = decision.remedy().map(|one| remedy(one, &decision.limits().goal()));
+    let remedy = decision.remedy().map(|found| remedy(found, decision));
     let state = match (decision.choice(), decision.crossing()) {
-        _ if decision.is_settled() => "no timeout can pass".to_owned(),
+        _ if decision.is_settled() && !decision.is_too_short() => "no timeout can pass".to_owned(),
         (Choice::Best(_), _) => "fresh runs have confirmed no configuration".to_owned(),
         (Choice::Indifferent, _) => format!("passes; {NO_RECOMMENDATION}"),
         (Choice::Undecided(one), _) => {
@@ -30,7 +30,9 @@ pub(super) fn no_answer(decision: &Decision<'_>) -> String {
 }
 
 /// Says what the runs miss, and what must change.
-fn remedy(Remedy { shortfall, witness, route, needs_other_topology }: &Remedy<'_>, goal: &Goal) -> String {
+fn remedy(remedy: &Remedy<'_>, decision: &Decision<'_>) -> String {
+    let witness = &remedy.witness;
+    let goal = &decision.limits().goal();
     let figure = |metric: &MetricDef| {
         let spread = metric.spread(witness.runs.iter().copied())?;
         Some(match spread.median < goal.bound(metric)? {
@@ -40,6 +42,16 @@ fn remedy(Remedy { shortfall, witness, route, needs_other_topology }: &Remedy<'_
     };
     let missed = goal.missed_by(&witness.runs);
     let figures = missed.iter().filter_map(|metric| figure(metric)).collect::<Vec<_>>().join(", ");
+    let need = if decision.is_too_short() { String::new() } else { need(remedy, goal) };
+    format!("{} has {figures}{need}", witness.assessed.configuration())
+}
+
+/// Says what must change, as the end of a sentence with the figures and as further sentences.
+pub(super) fn need(
+    Remedy { shortfall, witness, route, needs_other_topology }: &Remedy<'_>,
+    goal: &Goal,
+) -> String {
+    let missed = goal.missed_by(&witness.runs);
     let network = route.map(|route| {
         format!(", with {} ms on the network for {}", route.network_ms, count(route.hops as usize, "hop"))
     });
@@ -60,11 +72,7 @@ fn remedy(Remedy { shortfall, witness, route, needs_other_topology }: &Remedy<'_
     } else {
         ""
     };
-    format!(
-        "{} has {figures}{}. It needs {need}.{topology}",
-        witness.assessed.configuration(),
-        network.unwrap_or_default()
-    )
+    format!("{}. It needs {need}.{topology}", network.unwrap_or_default())
 }
 
 pub(super) fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> String {

@@ -10,6 +10,7 @@ pub(crate) mod medians;
 pub(crate) mod ranking;
 
 use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::Series;
 use bench_sweep::spec::Limits;
 use bench_test::output::sheet::Sheet;
 
@@ -34,6 +35,20 @@ pub struct Part {
 /// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part holds the warnings
 /// and the counts of ok runs instead of a table.
 pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
+    let mut parts = of_one_sweep(conclusions);
+    if conclusions.series().iter().all(Series::is_as_it_is) {
+        parts.retain(|part| part.title != FITS);
+    }
+    if let Some(forecast) = conclusions.with_batcher() {
+        parts.retain(|part| part.title != FRONT);
+        let mut batched = of_one_sweep(forecast);
+        batched[0].title = "Forecast with a batcher";
+        parts.splice(1..1, batched);
+    }
+    parts
+}
+
+fn of_one_sweep(conclusions: &Conclusions<'_>) -> Vec<Part> {
     let series = conclusions.series();
     let mut parts = vec![Part {
         title: "Medians over repetitions",

@@ -4,13 +4,16 @@
 //! grid ─► the source as written ─► search ─► checks with fresh runs ─► partitions
 //! ```
 
+use std::path::Path;
 use std::path::PathBuf;
 
+use bench_test::options::usage::PROGRAM;
 use bench_test::options::value::Value;
 
 use super::Goal;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{RunRecord, Status};
+use crate::spec::Limits;
 use crate::spec::{RunSpec, SweepSpec};
 
 /// Why a run was made.
@@ -107,6 +110,14 @@ pub struct SweepRuns {
     pub patch_base: Option<PatchBase>,
     /// Why some attempts could not be read. Any of them may have failed.
     pub unreadable: Vec<String>,
+    /// Whether `--source` has found no batch timeout, so that the grid is the node as it is written.
+    pub lacks_timeout: bool,
+    /// Whether the timeouts are those of a timer that delays no value.
+    pub is_retry_timer: bool,
+    /// A forecast: the same node with a batcher. No gate sees these runs, nor the next.
+    pub with_batcher: Option<Box<SweepRuns>>,
+    /// A forecast: the same node on the topology `tree4`.
+    pub on_tree: Vec<RunRecord>,
 }
 
 impl SweepRuns {
@@ -122,6 +133,17 @@ impl SweepRuns {
 
     pub fn add_replaced(&mut self, purpose: Purpose, Replaced { record, reason }: Replaced) {
         self.others.push((record, purpose, Some(reason)));
+    }
+
+    /// Makes the paths of all logs relative to the sweep that has this one in its `subfolder`.
+    pub(crate) fn prefix_logs(&mut self, subfolder: &Path) {
+        let others = self.others.iter_mut().map(|(record, ..)| record);
+        let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
+        for record in self.grid.iter_mut().chain(others).chain(fresh).chain(&mut self.on_tree) {
+            if !record.measured.log.is_empty() {
+                record.measured.log = subfolder.join(&record.measured.log).display().to_string();
+            }
+        }
     }
 
     /// Returns the rows of `sweep.csv`, in the order in which their runs ended.
@@ -155,6 +177,15 @@ impl SweepRuns {
             .filter(|attempt| attempt.retried.is_none() && attempt.purpose == Purpose::Partitions)
             .map(|attempt| attempt.record)
             .find(|record| record.run.configuration() == run.configuration())
+    }
+
+    /// Returns the `test` command that repeats `run`, and explains it.
+    pub fn test_command(&self, run: &RunSpec) -> Option<String> {
+        SweepSpec::like(self.spec.as_ref(), &[run])?.seeded_test_command(
+            PROGRAM,
+            &Limits::default(),
+            run.seed,
+        )
     }
 
     /// Returns whether `run` has the values that the node's source has.

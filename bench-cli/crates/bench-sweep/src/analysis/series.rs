@@ -128,6 +128,17 @@ impl<'a> Series<'a> {
         Series { records, ..self.clone() }
     }
 
+    /// Returns whether the series has one configuration, and its node neither a batch timeout nor a parameter.
+    #[doc(hidden)]
+    pub fn is_as_it_is(&self) -> bool {
+        let is_as_it_is = |record: &&RunRecord| {
+            record.run.values().is_empty()
+                && record.has_verdict()
+                && record.settings() == self.records[0].settings()
+        };
+        self.records.iter().all(is_as_it_is)
+    }
+
     /// Returns the bundled node's strategy, or `None` if the series is for another node.
     pub fn strategy(&self) -> Option<StrategyKind> {
         self.records.first()?.strategy()

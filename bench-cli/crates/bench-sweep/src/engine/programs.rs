@@ -104,7 +104,7 @@ impl Programs {
             }
             (_, Node::Bundled) => self.bundled()?,
             (backend, Node::Program(program)) => {
-                if backend == Backend::Runner(ClockKind::Simulated) {
+                if backend == Backend::Runner(ClockKind::Simulated) || run.has_batcher() {
                     self.startable()?;
                 }
                 // Do not resolve symlinks: the program may inspect `argv[0]`.

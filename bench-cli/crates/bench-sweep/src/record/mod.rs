@@ -37,6 +37,7 @@ use bench_harness::plural::{count, were};
 use bench_harness::settings::Settings;
 use bench_test::judge::{Answer, Cause, Evidence, Finding, Findings, Policy, judge};
 use bench_test::options::engine::ClockKind;
+use bench_test::options::engine::EngineKind;
 use bench_test::store::abort::on_one_line;
 use jiff::Timestamp;
 use node::StrategyKind;
@@ -107,6 +108,12 @@ impl RunRecord {
         !self.is_ok()
             || self.metrics().is_none_or(|metrics| metrics.validity != Validity::Unknown)
             || self.run.has_settings()
+    }
+
+    /// Returns whether the run had a simulated clock to its end.
+    #[doc(hidden)]
+    pub fn is_simulated(&self) -> bool {
+        self.run.engine == EngineKind::Simulated && !self.fell_back()
     }
 
     /// Returns what the node did wrong in a run that is ok all the same.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bench_harness::settings::Settings;
+use bench_test::options::batcher::BATCHER_VARIABLE;
 use bench_test::options::node::Node;
 use bench_test::options::shell;
 use bench_test::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
@@ -38,6 +39,12 @@ impl SweepSpec {
         self.env.iter().any(|variable| variable.name() == SOURCE_VARIABLE)
     }
 
+    /// Returns whether the batch timeouts are those of a batcher in front of the node.
+    #[doc(hidden)]
+    pub fn has_batcher(&self) -> bool {
+        self.env.iter().any(|variable| variable.name() == BATCHER_VARIABLE)
+    }
+
     /// Returns whether the batch timeouts include all the default ones.
     #[doc(hidden)]
     pub fn has_default_timeouts(&self) -> bool {
@@ -64,7 +71,7 @@ impl SweepSpec {
                 let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
                 for pair in node_flags(program, &mut env)
                     .chunks(2)
-                    .filter(|pair| !["--batch-timeout", "--param"].contains(&&*pair[0]))
+                    .filter(|pair| !["--batch-timeout", "--param", "--batcher"].contains(&&*pair[0]))
                 {
                     flag(pair[0].trim_start_matches('-'), pair.get(1).cloned().unwrap_or_default());
                 }
@@ -75,7 +82,7 @@ impl SweepSpec {
             }
             self.env
                 .iter()
-                .filter(|variable| variable.name() != SOURCE_VARIABLE)
+                .filter(|variable| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&variable.name()))
                 .for_each(|variable| flag("node-env", variable.to_string()));
         }
         for (parameter, values) in self.grid.own_first() {
@@ -93,6 +100,9 @@ impl SweepSpec {
         flag("runs", self.grid.repetitions.to_string());
         if existing.is_none_or(|(existing, _)| existing.limits != self.limits) {
             Limits::flags(&self.limits).into_iter().for_each(|(name, value)| flag(name, value));
+        }
+        if existing.is_none() && self.has_batcher() {
+            words.push("--batcher".to_owned());
         }
         shell::join(&words)
     }

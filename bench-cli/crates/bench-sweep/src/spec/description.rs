@@ -14,6 +14,7 @@ use anyhow::Context as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::start_date::StartDate;
 use bench_test::options::value::Value;
+use bench_test::options::value_list::ValueList;
 use bench_test::source::{Anchor, Recipe};
 use bench_test::text;
 use serde::de::IgnoredAny;
@@ -45,16 +46,25 @@ pub struct SourceTable {
     /// The constants that are varied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vary: Vec<Anchor>,
+    /// Whether the constant that is varied as the batch timeout delays no value.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_retry_timer: bool,
+    /// Present if the source has no batch timeout: the timeouts of the batcher, in a forecast.
+    pub batcher_timeouts: Option<ValueList>,
 }
 
 impl Build {
     fn overlaid(self, over: Build) -> Build {
         let Build { command, source, start_date } = over;
         let source = match (self.source, source) {
-            (Some(old), Some(SourceTable { bin, vary })) => Some(SourceTable {
-                bin: bin.or(old.bin),
-                vary: if vary.is_empty() { old.vary } else { vary },
-            }),
+            (Some(old), Some(SourceTable { bin, vary, is_retry_timer, batcher_timeouts })) => {
+                Some(SourceTable {
+                    bin: bin.or(old.bin),
+                    is_retry_timer: if vary.is_empty() { old.is_retry_timer } else { is_retry_timer },
+                    batcher_timeouts: batcher_timeouts.or(old.batcher_timeouts),
+                    vary: if vary.is_empty() { old.vary } else { vary },
+                })
+            }
             (old, new) => new.or(old),
         };
         Build { command: command.or(self.command), source, start_date: start_date.or(self.start_date) }

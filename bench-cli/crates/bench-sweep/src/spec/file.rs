@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::settings::Settings;
+use bench_test::options::batcher::{self, BATCHER_VARIABLE};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::node::Node;
@@ -125,9 +126,34 @@ impl NodeTable {
             bin: bin.or(self.bin),
             label: label.or(self.label.filter(|_| is_same_program)),
             args: args.or(self.args),
-            env: if env.is_empty() { self.env } else { env },
+            env: overlaid_variables(self.env, env, is_same_program),
         }
     }
+
+    /// Returns whether the node runs behind a batcher.
+    #[doc(hidden)]
+    pub fn has_batcher(&self) -> bool {
+        self.env.iter().any(is_batcher)
+    }
+}
+
+fn is_batcher(variable: &EnvTemplate) -> bool {
+    variable.name() == BATCHER_VARIABLE
+}
+
+/// Replaces the user's variables if `over` has any. The batcher is a flag of its own, which another program does not inherit.
+fn overlaid_variables(
+    under: Vec<EnvTemplate>,
+    over: Vec<EnvTemplate>,
+    is_same_program: bool,
+) -> Vec<EnvTemplate> {
+    let has_batcher = over.iter().any(is_batcher) || (is_same_program && under.iter().any(is_batcher));
+    let mut variables = if over.iter().all(is_batcher) { under } else { over };
+    variables.retain(|variable| !is_batcher(variable));
+    if has_batcher {
+        variables.insert(0, batcher::template());
+    }
+    variables
 }
 
 /// Deserializes an engine name, ignoring case.
@@ -203,6 +229,17 @@ impl SpecFile {
     /// If a parameter, a value or a placeholder is invalid, or the engine or node does not support a setting.
     pub fn resolve(self, engine: EngineKind, seed: u64) -> anyhow::Result<SweepSpec> {
         let has_timeout = self.has_default_timeouts();
+        if self.node.has_batcher() {
+            ensure!(
+                self.node.bin.is_some(),
+                "--batcher needs --bin or --source; the bundled node batches by itself"
+            );
+            let is_none = |ValueList(list): &ValueList| list.eq_ignore_ascii_case(NO_BATCH_TIMEOUT);
+            ensure!(
+                !self.parameters.get(BATCH_TIMEOUT).is_some_and(is_none),
+                "--batcher needs timeouts, such as --batch-timeout 100,200"
+            );
+        }
         let node = self.node.bin.map_or(Node::Bundled, Node::Program);
         let counts = (self.repetitions.unwrap_or(DEFAULT_REPETITIONS), self.sample);
         let mut spec = SweepSpec {

@@ -95,8 +95,18 @@ impl Limits {
                 self.challenge()
             ));
         }
-        let flags = runs.into_iter().map(|run| stage.deviations(run, None)).max_by_key(String::len)?;
-        (!flags.is_empty()).then(|| format!("not challenge {}, which has {flags}", self.challenge()))
+        let mut flags = runs.iter().map(|run| stage.deviations(run, None)).max_by_key(String::len)?;
+        if runs.iter().any(|run| self.is_too_short(run)) {
+            let seconds = stage.settings().time_limit.as_secs();
+            flags = format!("{flags} --time-limit {seconds}; a shorter run inflates the msgs/op of a timer");
+        }
+        (!flags.is_empty()).then(|| format!("not challenge {}, which has {}", self.challenge(), flags.trim()))
+    }
+
+    /// Returns whether `run` is shorter than the challenge. A timer also ticks during the recovery, and its messages are
+    /// then divided among fewer operations.
+    pub(crate) fn is_too_short(&self, run: &Settings) -> bool {
+        are_known(run) && self.stage().is_some_and(|stage| run.time_limit < stage.settings().time_limit)
     }
 
     pub fn is_empty(&self) -> bool {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::spec::backend::Backend;
 use bench_harness::settings::Settings;
+use bench_test::options::batcher::{self, WITH_A_BATCHER};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
 use bench_test::options::shell;
@@ -43,12 +44,18 @@ pub struct ConfigurationId {
     strategy: Option<StrategyKind>,
     values: Vec<(String, Value)>,
     settings: Settings,
+    has_batcher: bool,
 }
 
 impl RunSpec {
     #[doc(hidden)]
     pub fn configuration(&self) -> ConfigurationId {
-        ConfigurationId { strategy: self.strategy, values: self.values(), settings: self.settings.clone() }
+        ConfigurationId {
+            strategy: self.strategy,
+            values: self.values(),
+            settings: self.settings.clone(),
+            has_batcher: self.has_batcher(),
+        }
     }
 
     /// Returns whether the node's parameters have all of `values`, and there are any.
@@ -104,10 +111,18 @@ impl RunSpec {
 
     /// Returns the name of the run's series: the user's label, else the strategy, else the program's name.
     pub fn series(&self) -> String {
-        if let Some(label) = &self.label {
-            return label.clone();
-        }
-        self.strategy.map_or_else(|| self.node.program_name(), |strategy| strategy.name().to_owned())
+        let name = match (&self.label, self.strategy) {
+            (Some(label), _) => label.clone(),
+            (None, Some(strategy)) => strategy.name().to_owned(),
+            (None, None) => self.node.program_name(),
+        };
+        if self.has_batcher() && !name.contains(WITH_A_BATCHER) { name + WITH_A_BATCHER } else { name }
+    }
+
+    /// Returns whether the batch timeout is that of a batcher in front of the node.
+    #[doc(hidden)]
+    pub fn has_batcher(&self) -> bool {
+        batcher::timeout_in(&self.env).is_some()
     }
 
     pub fn batch_timeout_ms(&self) -> Option<u64> {
@@ -141,6 +156,9 @@ impl RunSpec {
 
     /// Returns the variables to add to the node's environment: the batch timeout, then the user's.
     pub fn environment(&self) -> Vec<(String, String)> {
+        if self.has_batcher() {
+            return self.env.clone();
+        }
         let batch_timeout =
             self.batch_timeout_ms().map(|ms| (BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
         batch_timeout.into_iter().chain(self.env.iter().cloned()).collect()

@@ -29,6 +29,11 @@ impl Journal {
     /// A repeated request does not count if its sender had just received the same content. In that case the
     /// sender was forwarding the request, not retransmitting it after a timeout.
     pub fn hasty_resends(&self, round_trip: Duration) -> Option<PrematureRetries> {
+        self.premature_retries(round_trip, Duration::ZERO)
+    }
+
+    /// Like [`Journal::hasty_resends`], for messages that a batcher has `held` for up to that long.
+    pub(crate) fn premature_retries(&self, round_trip: Duration, held: Duration) -> Option<PrematureRetries> {
         /// The maximum number of messages to examine, which is enough to reveal the pattern.
         const MAX_MESSAGES: usize = 50_000;
         const MIN_SHARE: f64 = 0.2;
@@ -50,10 +55,10 @@ impl Journal {
             let (src, now) = (message.src, message.sent);
             let Some(content) = content else { continue };
             let Some(before) = last_sent.insert((src, dest, content), now) else { continue };
-            let causes = now.saturating_sub(FORWARDING_NANOS)..=now;
+            let causes = now.saturating_sub(FORWARDING_NANOS + held.as_nanos() as u64)..=now;
             let arrivals = arrivals.get(&(src, content)).map_or(&[][..], Vec::as_slice);
             let after = Duration::from_nanos(now - before);
-            if after < round_trip && !arrivals.iter().any(|at| causes.contains(at)) {
+            if after < round_trip + held && !arrivals.iter().any(|at| causes.contains(at)) {
                 hasty.push((after, (src, dest)));
             }
         }

@@ -6,12 +6,16 @@ use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, Settings};
 use clap::{ArgGroup, Args};
 
+use super::shared::BatcherArgs;
 use super::shared::{BuildArgs, LaunchArgs, SourceArgs, variable};
+use crate::options::batcher::BATCHER_VARIABLE;
 use crate::options::durations::DefaultUnit;
 use crate::options::list::{self, Choice};
 use crate::options::setting_table::SettingDef;
 use crate::options::template::{self, BATCH_TIMEOUT};
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use crate::source::Found;
+use crate::source::Timer;
 use crate::source::{Conditions, Effort, Profile, Purpose, Recipe, Source};
 
 #[derive(Clone, Debug, Args)]
@@ -23,6 +27,8 @@ pub struct NodeArgs {
     pub(super) source: SourceArgs,
     #[command(flatten)]
     launch: LaunchArgs,
+    #[command(flatten)]
+    batcher: BatcherArgs,
     /// The node's batch timeout, such as 200 or 0.5s
     ///
     /// As in a sweep, the node finds it in BATCH_TIMEOUT_MS and in placeholders. A number is in milliseconds.
@@ -39,10 +45,14 @@ impl NodeArgs {
     /// Braces are plain text unless a parameter is given, so that a node's arguments can be JSON.
     pub fn command(&self, bin: &Path, trailing: &[String]) -> anyhow::Result<NodeCommand> {
         let LaunchArgs { node_args, node_env } = &self.launch;
+        let BatcherArgs { batcher } = self.batcher;
         let words = node_args.as_deref().and_then(shlex::split).unwrap_or_default();
         let args = words.into_iter().chain(trailing.iter().cloned()).collect();
         let mut node = NodeCommand { bin: bin.to_owned(), args, env: node_env.clone() };
         let bindings = self.bindings()?;
+        let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);
+        let timeout = timeout.and_then(|(_, value, _)| value.as_duration());
+        ensure!(!batcher || timeout.is_some(), "--batcher needs a timeout, such as --batch-timeout 200");
         if bindings.is_empty() {
             return Ok(node);
         }
@@ -57,9 +67,9 @@ impl NodeArgs {
         for word in &mut words {
             **word = template::fill(word, &bindings)?;
         }
-        let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);
-        if let Some(timeout) = timeout.and_then(|(_, value, _)| value.as_duration()) {
-            node.env.insert(0, (BATCH_TIMEOUT_VARIABLE.to_owned(), timeout.as_millis().to_string()));
+        if let Some(timeout) = timeout {
+            let variable = if batcher { BATCHER_VARIABLE } else { BATCH_TIMEOUT_VARIABLE };
+            node.env.insert(0, (variable.to_owned(), timeout.as_millis().to_string()));
         }
         Ok(node)
     }
@@ -86,6 +96,7 @@ impl NodeArgs {
         let mut source = Source::open(recipe, purpose, Profile::Debug, is_quiet)?;
         source.select(&self.source.vary, &[])?;
         let LaunchArgs { node_args, node_env } = &self.launch;
+        let BatcherArgs { batcher } = self.batcher;
         let texts = || node_args.iter().chain(trailing).chain(node_env.iter().map(|(_, value)| value));
         let mut unused: Vec<&str> = bindings.iter().map(|(name, ..)| *name).collect();
         unused.retain(|name| !source.varies(name) && !texts().any(|text| template::uses(text, name)));
@@ -93,12 +104,13 @@ impl NodeArgs {
             .iter()
             .filter(|name| **name != BATCH_TIMEOUT)
             .try_for_each(|name| source.vary_namesake(name))?;
-        let mut notes = Vec::new();
-        if unused.contains(&BATCH_TIMEOUT) {
-            notes =
-                source.find_timeout(&Conditions { settings, node, values: &values }, Effort::Experiment)?;
+        let mut found = Found::default();
+        if unused.contains(&BATCH_TIMEOUT) && !batcher {
+            let conditions = Conditions { settings, node, values: &values, aim: None };
+            found = source.find_timeout(&conditions, Effort::Experiment)?;
+            ensure!(found.timer != Timer::None, found.refusal());
         }
-        source.announce(&notes);
+        source.announce(&found);
         source.build(std::slice::from_ref(&values))?;
         node.bin = source.program(&values)?;
         let recipe = Recipe { path: source.chosen().unwrap_or(path), ..recipe };

@@ -29,6 +29,18 @@ pub struct LaunchArgs {
     pub node_env: Vec<(String, String)>,
 }
 
+/// The flag `--batcher`.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Args)]
+pub struct BatcherArgs {
+    /// Batch the node's messages from outside
+    ///
+    /// A program in front of each node holds what it sends to other nodes, and sends each of them one message for each
+    /// --batch-timeout. The node itself stays as it is, and gets no timeout.
+    #[arg(long)]
+    pub batcher: bool,
+}
+
 fn words(text: &str) -> Result<String, &'static str> {
     shlex::split(text).map(|_| text.to_owned()).ok_or("a quote is not closed")
 }

@@ -6,6 +6,8 @@
 //! - [`engine`] and [`node`] select how a run is executed and which program it tests.
 //! - [`usage`] and [`shell`] report usage errors and print commands that can be pasted.
 
+#[doc(hidden)]
+pub mod batcher;
 pub mod durations;
 pub mod engine;
 pub mod list;

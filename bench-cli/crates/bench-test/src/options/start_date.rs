@@ -56,7 +56,7 @@ impl StartDate {
 
 /// Returns the variables that `node` receives.
 pub fn variables_of(node: &NodeCommand) -> impl Iterator<Item = (String, String)> {
-    node.env.iter().filter(|(name, _)| name != VARIABLE).cloned()
+    node.env.iter().filter(|(name, _)| name != VARIABLE && name != super::batcher::BATCHER_VARIABLE).cloned()
 }
 
 impl FromStr for StartDate {

@@ -2,6 +2,7 @@
 
 use bench_harness::settings::Settings;
 
+use super::batcher;
 use crate::options::setting_table::SettingDef;
 
 /// The program's name in generated files, regardless of how it was invoked.
@@ -42,7 +43,8 @@ pub const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 #[doc(hidden)]
 pub const SOURCE_VARIABLE: &str = "BENCH_CLI_SOURCE";
 
-/// Returns the flags that name a node, and removes [`SOURCE_VARIABLE`] from its variables.
+/// Returns the flags that name a node, and removes the variables that stand for them. `--batcher` comes last,
+/// since it alone has no value.
 #[doc(hidden)]
 pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec<String> {
     let source = env.iter().position(|(name, _)| name == SOURCE_VARIABLE).map(|index| env.remove(index).1);
@@ -50,7 +52,12 @@ pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec
     if flags.iter().flatten().any(|flag| flag == "--batch-timeout") {
         env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
     }
-    flags.unwrap_or_else(|| vec!["--bin".to_owned(), bin.display().to_string()])
+    let mut flags = flags.unwrap_or_else(|| vec!["--bin".to_owned(), bin.display().to_string()]);
+    if let [batcher, timeout @ ..] = &batcher::flags(env)[..] {
+        flags.extend(timeout.iter().chain([batcher]).cloned());
+    }
+    env.retain(|(name, _)| name != batcher::BATCHER_VARIABLE);
+    flags
 }
 
 /// Derives a seed from the current time. It has 32 bits, so that it is short enough to type.

@@ -33,6 +33,7 @@ use self::node_log::{LogWrite, NodeLog};
 use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
 use crate::error::RunError;
+use crate::options::batcher;
 use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
 use crate::program::directory::WorkingDirectory;
 use crate::program::{self, Unrunnable};
@@ -129,6 +130,9 @@ impl NodeProcess {
         let shown_log = std::path::absolute(&log_path).unwrap_or_default();
         // In real time, do not buffer the log, since the user may be watching it with `tail -f`.
         let log = NodeLog::open(log_path, if let Host::Real = host { 0 } else { LOG_BUFFER_BYTES })?;
+        let batched = batcher::command(node, bin)?;
+        let program = batched.as_ref().map_or(bin, |batched| &batched.bin);
+        let node = batched.as_ref().unwrap_or(node);
         let mut execute = |mut command: Command| {
             command.envs(program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
             command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
@@ -154,7 +158,7 @@ impl NodeProcess {
                 }
             }
         };
-        let execution = execute(Command::new(bin)).or_else(|error| match &error {
+        let execution = execute(Command::new(program)).or_else(|error| match &error {
             simtime::Error::Start(cause) => program::shell_command(bin, cause).map_or(Err(error), execute),
             simtime::Error::NotSimulated(_) => Err(error),
         });

@@ -82,7 +82,20 @@ impl<'a> Deliveries<'a> {
         for message in journal.messages() {
             let (Address::Node(dest), Some(at)) = (message.dest, message.delivered) else { continue };
             let (kind, fields) = scanned.add(&message.body);
-            events.push((at, dest, Event::Message { src: message.src, sent: message.sent, kind, fields }));
+            match events.last_mut() {
+                // The network has carried the messages of a batch as one.
+                Some((last_at, last_dest, Event::Message { src, sent, fields: earlier, .. }))
+                    if journal.has_batches()
+                        && (*last_at, *last_dest, *src, *sent) == (at, dest, message.src, message.sent) =>
+                {
+                    earlier.end = fields.end;
+                }
+                _ => events.push((
+                    at,
+                    dest,
+                    Event::Message { src: message.src, sent: message.sent, kind, fields },
+                )),
+            }
         }
         events.sort_by_key(|(at, ..)| *at);
         Deliveries { history, numbers, events, scanned }

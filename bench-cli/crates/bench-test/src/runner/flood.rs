@@ -7,6 +7,7 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::run::Run;
 
 use crate::error::RunError;
+use crate::options::batcher;
 use crate::store::journal::OVERHEAD;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
@@ -58,15 +59,28 @@ pub(crate) struct FloodGuard {
     nodes: Vec<NodeTraffic>,
     /// The number of bytes that may still be sent before the next audit is due.
     credit: usize,
+    batched: u64,
 }
 
 impl FloodGuard {
     pub(crate) fn new(nodes: usize) -> FloodGuard {
-        FloodGuard { nodes: vec![NodeTraffic::default(); nodes], credit: MIN_AUDIT_INTERVAL }
+        FloodGuard { nodes: vec![NodeTraffic::default(); nodes], credit: MIN_AUDIT_INTERVAL, batched: 0 }
     }
 
-    pub(crate) fn count_received(&mut self, node: NodeId) {
-        self.nodes[node.index()].received += 1;
+    pub(crate) fn count_received(&mut self, node: NodeId, body: &Body) {
+        self.nodes[node.index()].received += batcher::message_count(&body.0);
+    }
+
+    /// Adds the further messages in a batch, before [`FloodGuard::count_sent`] counts it as one.
+    pub(crate) fn count_batched(&mut self, node: NodeId, body: &Body) {
+        let further = batcher::message_count(&body.0).saturating_sub(1);
+        self.nodes[node.index()].sent += further;
+        self.batched += further;
+    }
+
+    /// Returns how many more messages the nodes have written than their batchers have sent.
+    pub(crate) fn batched(&self) -> u64 {
+        self.batched
     }
 
     /// Counts the reply of a service, which may be far longer than the request.
@@ -195,7 +209,7 @@ mod tests {
         for dest in [Address::Node(NodeId(0)), Address::Client(ClientId(0))] {
             let (mut guard, names, _) = cluster(2);
             for _ in 0..2 * MAX_SURPLUS_SENDS {
-                guard.count_received(N1);
+                guard.count_received(N1, &"{}".into());
                 guard.count_sent(&names, N1, dest, 100_000).expect("no flood");
             }
             let (mut guard, names, _) = cluster(2);

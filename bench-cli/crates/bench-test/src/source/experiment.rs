@@ -1,5 +1,6 @@
 //! Finds the batch timeout among a node's durations: doubles each in a short run, and sees which one matters most.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -13,13 +14,17 @@ use super::tokens::{Kind, Token, tokens};
 use super::tree;
 use super::vary::Varied;
 use super::{Source, Values};
+use crate::challenge::RunLimits;
 use crate::config::{TestConfig, Verbosity};
 use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::options::template::BATCH_TIMEOUT;
 use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
 use crate::options::usage::UsageError;
+use crate::options::value::Value;
 use crate::parallel::{cores, in_parallel};
+use crate::routes::{self, Routes};
+use crate::runner::Measurements;
 use crate::runner::{RunControl, execute, probe};
 use crate::signals;
 use crate::signals::CaughtSignals;
@@ -48,13 +53,61 @@ pub struct Conditions<'a> {
     pub node: &'a NodeCommand,
     /// The values of the other parameters.
     pub values: &'a Values,
+    /// If there is one, a timer that delays no value is varied only if that reaches it.
+    pub aim: Option<Aim<'a>>,
 }
 
-/// The logarithms of msgs/op and of the stable latency in one run.
+/// What a sweep is to reach: any of the `limits`, with a timeout up to `longest`.
+#[derive(Clone, Copy)]
+pub struct Aim<'a> {
+    pub limits: &'a [RunLimits],
+    pub longest: Duration,
+}
+
+/// What the parameter `batch_timeout` is for a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Timer {
+    /// A constant that delays values, or the variable.
+    #[default]
+    Batch,
+    /// A constant that only says when values are sent again.
+    Retry,
+    None,
+}
+
+/// The result of the search for a node's batch timeout.
+#[derive(Default)]
+pub struct Found {
+    pub timer: Timer,
+    /// For the user. Without a timer, they are the evidence.
+    pub notes: Vec<String>,
+}
+
+impl Found {
+    fn batch_timer(notes: Vec<String>) -> Found {
+        Found { timer: Timer::Batch, notes }
+    }
+
+    fn no_timer(evidence: &str) -> Found {
+        Found { timer: Timer::None, notes: vec![format!("no batch timeout: {evidence}")] }
+    }
+
+    /// Returns the error of a command that needs a timeout.
+    pub fn refusal(&self) -> UsageError {
+        UsageError::new(format!(
+            "{}. To batch its messages from outside, add --batcher. If it has a timer, name that with --vary FILE:LINE:ms",
+            self.notes.join("; ")
+        ))
+    }
+}
+
+/// The logarithms of msgs/op, of the stable latency, and of the time that values wait in nodes, in one run.
 #[derive(Clone, Copy, Debug, Default)]
 struct Cost {
     messages: f64,
     latency: f64,
+    /// `None` if values cannot be followed.
+    waiting: Option<f64>,
 }
 
 /// The change of the [`Cost`] when a constant is doubled.
@@ -78,7 +131,7 @@ impl Effect<'_> {
 
     /// A retry timeout below the round trip also saves messages when it is doubled, but delays nothing.
     fn delays(&self) -> bool {
-        self.change.latency >= MIN_EFFECT
+        self.change.latency >= MIN_EFFECT && self.change.waiting.is_none_or(|waiting| waiting >= MIN_EFFECT)
     }
 
     pub fn describe(&self) -> String {
@@ -109,57 +162,101 @@ enum Trial<'a> {
 }
 
 impl Source {
-    /// Varies the constant that is the batch timeout, unless the node reads that from its environment. Returns notes for
-    /// the user.
-    pub fn find_timeout(
-        &mut self,
-        conditions: &Conditions<'_>,
-        effort: Effort,
-    ) -> anyhow::Result<Vec<String>> {
-        let effects = match (effort, &self.candidates()[..]) {
-            (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => return Ok(Vec::new()),
-            (_, []) => bail!(no_timer("the node's source has no duration that could be a batch timeout")),
-            (Effort::ReadOnly, &[constant]) => vec![Effect { constant, change: Cost::default() }],
+    /// Varies the constant that is the batch timeout, unless the node reads that from its environment, or has none.
+    pub fn find_timeout(&mut self, conditions: &Conditions<'_>, effort: Effort) -> anyhow::Result<Found> {
+        let (found, varied) = match (effort, &self.candidates()[..]) {
+            (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => {
+                (Found::batch_timer(Vec::new()), None)
+            }
+            (_, []) => (Found::no_timer("the source has no constant that could be one"), None),
+            (Effort::ReadOnly, &[constant]) => {
+                (Found::batch_timer(Vec::new()), Some(self.as_timeout(constant)?))
+            }
             (Effort::ReadOnly, all) => {
-                return Ok(vec![format!(
-                    "the batch timeout would be found among:{}",
-                    self.list(BATCH_TIMEOUT, all)
-                )]);
+                let note =
+                    format!("the batch timeout would be found among:{}", self.list(BATCH_TIMEOUT, all));
+                (Found::batch_timer(vec![note]), None)
             }
             (Effort::Experiment, _) => {
                 let caught = CaughtSignals::catch()?;
-                let effects = self.experiment(conditions);
+                let found = self.find_by_experiment(conditions);
                 // Ctrl-C also ends the compilers, whose errors then say nothing about the source.
                 if let Some(signal) = caught.arrived() {
                     bail!(RunError::Interrupted(signal));
                 }
-                effects?
+                found?
             }
         };
-        let Some(Effect { constant, .. }) = effects.first() else { return Ok(Vec::new()) };
-        let (vary, code) = (
-            |constant| self.vary(&Varied::new(BATCH_TIMEOUT, constant, None)),
-            |constant| self.code(constant, None),
-        );
+        self.varied.extend(varied);
+        Ok(found)
+    }
+
+    fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {
+        let (effects, untried) = self.experiment(conditions)?;
+        let Some((best, others)) = effects.split_first() else {
+            if self.mentions_variable() {
+                return Ok((Found::batch_timer(Vec::new()), None));
+            }
+            let mut found =
+                Found::no_timer("doubling none of the node's durations changes its messages or its latency");
+            found.notes.extend(untried);
+            return Ok((found, None));
+        };
+        if !best.delays() && !self.reaches_aim(best.constant, conditions)? {
+            let evidence = format!("{} is a retry timer, which delays no value", self.described(best));
+            return Ok((Found::no_timer(&evidence), None));
+        }
+        let notes =
+            others.iter().map(|other| format!("also matters: --vary {}", self.described(other))).collect();
+        let is_retry = !best.delays() && conditions.settings.workload.has_stable_latencies();
+        let timer = if is_retry { Timer::Retry } else { Timer::Batch };
+        Ok((Found { timer, notes }, Some(self.as_timeout(best.constant)?)))
+    }
+
+    fn described(&self, effect: &Effect<'_>) -> String {
+        let place = self.vary(&Varied::new(BATCH_TIMEOUT, effect.constant, None));
+        format!("{place}  {} ({})", self.code(effect.constant, None), effect.describe())
+    }
+
+    fn as_timeout(&self, constant: &Constant) -> anyhow::Result<Varied> {
+        let varied = Varied::new(BATCH_TIMEOUT, constant, None);
         if constant.ms().is_none() {
-            let (vary, code) = (vary(constant), code(constant));
+            let vary = self.vary(&varied);
             bail!(UsageError::new(format!(
-                "the batch timeout is `{code}`, but its unit is unknown; add --vary {vary}:ms or --vary {vary}:s"
+                "the batch timeout is `{}`, but its unit is unknown; add --vary {vary}:ms or --vary {vary}:s",
+                self.code(constant, None)
             )));
         }
-        let others = effects[1..]
-            .iter()
-            .map(|other| {
-                format!(
-                    "also matters: --vary {}  {} ({})",
-                    vary(other.constant),
-                    code(other.constant),
-                    other.describe()
-                )
-            })
-            .collect();
-        self.varied.push(Varied::new(BATCH_TIMEOUT, constant, None));
-        Ok(others)
+        Ok(varied)
+    }
+
+    /// Returns whether lengthening a retry timer meets limits that the node misses as it is written. Both runs have
+    /// the full length, since a short one inflates msgs/op.
+    fn reaches_aim(&self, constant: &Constant, conditions: &Conditions<'_>) -> anyhow::Result<bool> {
+        // In other workloads, such as a counter, batching delays no operation either.
+        let Some(aim) = conditions.aim.filter(|_| conditions.settings.workload.has_stable_latencies()) else {
+            return Ok(true);
+        };
+        let Ok(lengthened) = constant.set(&Value::Duration(aim.longest)) else { return Ok(false) };
+        let others = self.edits(conditions.values)?;
+        let programs = [self.built(&others, false)?, self.built(&[others, lengthened].concat(), false)?];
+        let run = |bin| {
+            measure(
+                &self.folder,
+                NodeCommand { bin, ..conditions.node.clone() },
+                conditions.settings.clone(),
+                None,
+            )
+        };
+        let mut runs = Vec::new();
+        in_parallel(programs.len(), programs.into_iter(), run, |measured| {
+            runs.push(measured.map(|(measured, _)| measured));
+            true
+        });
+        let meets = |run: &anyhow::Result<Measurements>, limits: &RunLimits| {
+            run.as_ref().is_ok_and(|measured| limits.finding(measured).is_none())
+        };
+        Ok(aim.limits.iter().any(|limits| !meets(&runs[0], limits) && meets(&runs[1], limits)))
     }
 
     /// Says that the batch timeout is not varied, and how to vary it too. Returns `None` if the source has no duration.
@@ -188,18 +285,19 @@ impl Source {
     }
 
     /// Returns the effects that are more than noise, the batch timeout's first, or none if the node reads the variable.
-    fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<Vec<Effect<'_>>> {
+    /// Also returns a note on a constant that could not be tried.
+    fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Vec<Effect<'_>>, Option<String>)> {
         let all = self.candidates();
         let ask = |why: &str, constants: &[&Constant]| {
             UsageError::new(format!("{why}; name the batch timeout:{}", self.list(BATCH_TIMEOUT, constants)))
         };
-        let clock = if probe::can_simulate().is_ok() { ClockKind::Simulated } else { ClockKind::Real };
+        let clock = fastest_clock();
         let is_mentioned = self.mentions_variable();
         if is_mentioned {
             // Far apart, since a node may not batch at all at the shorter one.
             let changes = self.changes(&[Trial::Variable(100), Trial::Variable(800)], conditions, clock)?;
             if changes[0].as_ref().ok().is_none_or(|change| change.size() >= MIN_EFFECT_OF_VARIABLE) {
-                return Ok(Vec::new());
+                return Ok((Vec::new(), None));
             }
         }
         ensure!(all.len() <= MAX_CANDIDATES, ask("the node has too many durations to try each", &all));
@@ -210,29 +308,19 @@ impl Source {
             Some(Effect { constant, change: *change.as_ref().ok()? })
         };
         let effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
-        let Some(best) = effects.first() else {
-            if is_mentioned {
-                return Ok(Vec::new());
-            }
-            let failed =
-                all.iter().zip(changes).find_map(|(constant, change)| Some((constant, change.err()?)));
-            let Some((constant, error)) = failed else {
-                bail!(no_timer("doubling none of the node's durations changes its messages or its latency"));
-            };
-            return Err(error.context(format!(
-                "no batch timeout was found, and `{}` could not be doubled (--batch-timeout none measures the node as it is)",
-                self.code(constant, None)
-            )));
-        };
+        let untried = all.iter().zip(changes).find_map(|(constant, change)| {
+            Some(format!("`{}` could not be doubled: {:#}", self.code(constant, None), change.err()?))
+        });
+        let Some(best) = effects.first() else { return Ok((effects, untried)) };
         let tied = effects
             .iter()
             .filter(|other| other.delays() == best.delays() && other.size() >= TIE * best.size());
         let tied: Vec<&Constant> = tied.map(|effect| effect.constant).collect();
         ensure!(
-            tied.len() == 1,
+            tied.len() == 1 || (!best.delays() && conditions.settings.workload.has_stable_latencies()),
             ask("several durations matter about equally (repeat --vary to give them the same values)", &tied)
         );
-        Ok(effects)
+        Ok((effects, untried))
     }
 
     /// Returns how each later one of `trials` differs from the first, which must not fail.
@@ -298,6 +386,7 @@ impl Source {
         let change = |cost: Cost| Cost {
             messages: cost.messages - first.messages,
             latency: cost.latency - first.latency,
+            waiting: cost.waiting.zip(first.waiting).map(|(after, before)| after - before),
         };
         Ok(costs.into_iter().map(|cost| cost.map(change)).collect())
     }
@@ -312,15 +401,21 @@ impl Source {
     ) -> anyhow::Error {
         const WAY_ON: &str = "let it read BATCH_TIMEOUT_MS, and give only --bin";
         if !self.project.toolchain.works_in_place() {
-            return error.context(format!(
-                "the node failed in a copy of its folder (if it works in its own, {WAY_ON})"
-            ));
+            let lacks_file =
+                error.downcast_ref().is_some_and(|error: &RunError| error.missing_file_hint().is_some());
+            return if lacks_file {
+                error.context(format!(
+                    "the node failed in a copy of its folder (if it works in its own, {WAY_ON})"
+                ))
+            } else {
+                error
+            };
         }
         match self
             .built(&[], true)
             .and_then(|bin| self.cost(NodeCommand { bin, ..node }, conditions.settings, clock))
         {
-            Err(own) => own.context("the node failed as it is written, so its durations cannot be tried"),
+            Err(in_place) => in_place.context("the node failed as it is written"),
             Ok(_) if !self.varied.is_empty() => {
                 error.context("the node works as it is written, but not with the first values of --param")
             }
@@ -343,42 +438,16 @@ impl Source {
             recovery: settings.recovery.min(PHASE),
             ..Settings::default()
         };
-        let mut folder = tempfile::Builder::new().prefix("trial-").tempdir_in(tree::parent(&self.folder))?;
-        let config = TestConfig {
-            names: node_names(settings.node_count),
-            settings,
-            node,
-            seed: 1,
-            clock,
-            max_operations: None,
-            output_kill: None,
-            directory: folder.path().to_owned(),
-            verbosity: Verbosity { silent: true, ..Verbosity::default() },
-            plots: Plots::Skipped,
-        };
-        let run = execute(
-            &config,
-            &RunControl { keeps_clock: true, is_disposable: true, ..RunControl::default() },
-            &mut |_| (),
-        );
-        // The error names a log.
-        folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
-        run.result?;
-        let messages = run.measurements.msgs_per_op().context("the node was sent no operation")?;
+        let (measured, routes) = measure(&self.folder, node, settings, Some(clock))?;
+        let messages = measured.msgs_per_op().context("the node was sent no operation")?;
         let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
-        let latency = run
-            .measurements
+        let latency = measured
             .stable_latencies
             .map_or(0.0, |latencies| f64::midpoint(log(latencies.median), log(latencies.p95)));
-        Ok(Cost { messages: messages.max(1e-3).ln(), latency })
+        let waiting = routes
+            .map(|routes| log(routes.median.waited_ms + routes.slowest.cost.waited_ms + routes.last_wait_ms));
+        Ok(Cost { messages: messages.max(1e-3).ln(), latency, waiting })
     }
-}
-
-fn no_timer(evidence: &str) -> UsageError {
-    UsageError::new(format!(
-        "{evidence}, so it seems not to batch on a timer. To measure it as it is, add --batch-timeout none. If it has a timer, \
-         name that with --vary FILE:LINE:ms"
-    ))
 }
 
 /// Drops the effects that may be noise, and sorts the others, the likeliest batch timeout first.
@@ -388,4 +457,41 @@ fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
     effects.retain(|effect| effect.size() >= least);
     effects.sort_by(|a, b| b.delays().cmp(&a.delays()).then(b.size().total_cmp(&a.size())));
     effects
+}
+
+fn fastest_clock() -> ClockKind {
+    if probe::can_simulate().is_ok() { ClockKind::Simulated } else { ClockKind::Real }
+}
+
+/// Executes a run beside the folder of the `builds`. Without a `clock`, it takes whichever the node can have.
+fn measure(
+    builds: &Path,
+    node: NodeCommand,
+    settings: Settings,
+    clock: Option<ClockKind>,
+) -> anyhow::Result<(Measurements, Option<Routes>)> {
+    let mut folder = tempfile::Builder::new().prefix("trial-").tempdir_in(tree::parent(builds))?;
+    let config = TestConfig {
+        names: node_names(settings.node_count),
+        settings,
+        node,
+        seed: 1,
+        clock: clock.unwrap_or_else(fastest_clock),
+        max_operations: None,
+        output_kill: None,
+        directory: folder.path().to_owned(),
+        verbosity: Verbosity { silent: true, ..Verbosity::default() },
+        plots: Plots::Skipped,
+    };
+    let run = execute(
+        &config,
+        &RunControl { keeps_clock: clock.is_some(), is_disposable: true, ..RunControl::default() },
+        &mut |_| (),
+    );
+    // The error names a log.
+    folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
+    let result = run.result?;
+    let routes =
+        routes::exist_in(&result.history).then(|| routes::follow(&result.history, &result.journal).ok());
+    Ok((run.measurements, routes.flatten()))
 }

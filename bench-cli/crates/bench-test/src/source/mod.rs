@@ -31,7 +31,7 @@ use std::sync::Mutex;
 use anyhow::Context as _;
 
 use self::constant::Constant;
-pub use self::experiment::{Conditions, Effort};
+pub use self::experiment::{Aim, Conditions, Effort, Found, Timer};
 use self::project::Project;
 pub use self::project::Purpose;
 pub use self::provenance::Provenance;
@@ -209,8 +209,10 @@ impl Source {
         self.varied.iter().any(|varied| varied.parameter == parameter)
     }
 
-    /// Prints which constants are varied, and then `notes`.
-    pub fn announce(&self, notes: &[String]) {
+    /// Prints which constants are varied, and then the notes.
+    pub fn announce(&self, Found { timer, notes }: &Found) {
+        let timeout =
+            if *timer == Timer::Retry { "retry timer (it delays no value)" } else { "batch timeout" };
         if self.is_quiet {
             return;
         }
@@ -219,7 +221,7 @@ impl Source {
             let place = vary.strip_prefix(&format!("{}=", varied.parameter)).unwrap_or(&vary);
             errln!(
                 "{}: {place}  {}",
-                varied.parameter.replace(BATCH_TIMEOUT, "batch timeout"),
+                varied.parameter.replace(BATCH_TIMEOUT, timeout),
                 self.code(&varied.constant, None)
             );
         }

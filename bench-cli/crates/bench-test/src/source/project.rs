@@ -12,6 +12,7 @@ use super::tree::{self, parent};
 use super::{Recipe, relative, shown};
 use crate::listing;
 use crate::options::shell;
+use crate::options::usage::PROGRAM;
 use crate::options::usage::UsageError;
 
 #[derive(Debug)]
@@ -66,7 +67,10 @@ impl Project {
                 Ok((Project::from_main(only)?, chosen))
             }
             [] => bail!(UsageError::new(format!(
-                "{folder} has no program in Go, Rust, Python or JavaScript; name a script, or add --build COMMAND and --bin FILE"
+                "{folder} has no script, and no program in Go or Rust. Build the node yourself, and to see what batching \
+                 would give it, run:\n  {PROGRAM} sweep --bin PROGRAM --batcher --challenge {}\nIf it has a batch timeout, \
+                 keep --source, and add --build COMMAND and --bin PROGRAM",
+                purpose.challenge.unwrap_or("3e")
             ))),
             ref several => {
                 let flag = |program: &&PathBuf| {

@@ -26,6 +26,8 @@ pub(super) const MAX_BYTES: usize = 256 << 20;
 pub struct Journal {
     messages: Vec<Message>,
     others: Vec<Message<Address>>,
+    /// The batches of `--batcher`. Their contents are in `messages`, so that every analysis sees what the nodes wrote.
+    batches: Vec<Message>,
     /// Lost messages, which [`Journal::complete`] merges into the other two lists.
     lost: Vec<Message<Address>>,
     bytes: usize,
@@ -146,10 +148,24 @@ impl Journal {
         match (message.src, message.dest) {
             (Address::Node(src), Address::Node(_) | Address::Service(_)) => {
                 let Message { dest, sent, delivered, lost, body, reply, .. } = message;
-                self.messages.push(Message { src, dest, sent, delivered, lost, body, reply });
+                self.add_from_node(Message { src, dest, sent, delivered, lost, body, reply });
             }
             _ => self.others.push(message),
         }
+    }
+
+    fn add_from_node(&mut self, message: Message) {
+        let Some(bodies) = node::batcher::format::bodies(&message.body) else {
+            return self.messages.push(message);
+        };
+        self.bytes += message.body.len() + OVERHEAD * bodies.len();
+        self.messages.extend(bodies.into_iter().map(|body| Message { body: body.into(), ..message.clone() }));
+        self.batches.push(message);
+    }
+
+    /// Returns whether messages between nodes have travelled in the batches of `--batcher`.
+    pub(crate) fn has_batches(&self) -> bool {
+        !self.batches.is_empty()
     }
 
     /// Finishes the journal when the run is over. Adds the undelivered messages, drops the messages of the
@@ -183,7 +199,11 @@ impl Journal {
     #[doc(hidden)]
     pub fn traffic(&self, nodes: &[String]) -> Traffic {
         let mut meter = TrafficMeter::new(nodes);
-        for Message { src, dest, body, .. } in &self.messages {
+        let was_batched = |message: &Message| {
+            self.has_batches() && matches!(message.dest, Address::Node(dest) if dest != message.src)
+        };
+        let unbatched = self.messages.iter().filter(|message| !was_batched(message));
+        for Message { src, dest, body, .. } in unbatched.chain(&self.batches) {
             meter.add(Address::Node(*src), *dest, || compact_len(body));
         }
         for Message { src, dest, body, .. } in &self.others {

@@ -8,10 +8,11 @@ use std::path::PathBuf;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Claim;
 use bench_harness::nemesis::timeline;
-use bench_harness::settings::{Fault, Settings};
+use bench_harness::settings::Fault;
 
 use crate::config::TestConfig;
 use crate::judge::Cause;
+use crate::options::batcher;
 use crate::runner::ExecutedRun;
 
 use crate::explain::{self, performer};
@@ -38,7 +39,7 @@ const ERROR_WORDS: [&str; 12] = [
 /// Returns the paragraphs that explain what went wrong in a run, with the likely causes first. Returns no
 /// paragraphs if nothing went wrong.
 pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
-    let traffic = excess_traffic_warning(&config.settings, result, measured).unwrap_or_default();
+    let traffic = excess_traffic_warning(config, result, measured).unwrap_or_default();
     let wrapped = |text: &str| wrap::message(text, explain::width());
     let anomalies = explain::text(&result.history, &result.stories, Some(&result.journal));
     let causes = match result.stories.first() {
@@ -57,7 +58,7 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
     let (config, measured, settings) = (&run.spec, &run.measurements, &run.spec.settings);
     // Excess traffic overloads the machine and makes timers fire late. Warn about late timers only if the
     // traffic does not already explain them.
-    let has_excess_traffic = || excess_traffic_warning(settings, result, measured).is_some();
+    let has_excess_traffic = || excess_traffic_warning(config, result, measured).is_some();
     let of_findings = run.evidence.findings.iter().filter_map(|finding| match finding.cause {
         Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
         Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
@@ -112,7 +113,7 @@ fn logged_errors(result: &TestResult) -> String {
 
 /// Warns if the nodes send far more messages than needed. Applies only to workloads that replicate a set.
 fn excess_traffic_warning(
-    settings: &Settings,
+    TestConfig { settings, node, .. }: &TestConfig,
     result: &TestResult,
     measured: &Measurements,
 ) -> Option<String> {
@@ -120,6 +121,15 @@ fn excess_traffic_warning(
         return None;
     }
     let round_trip = 2 * settings.latency.mean;
+    if let Some(timeout) = batcher::timeout_in(&node.env) {
+        let retries = result.journal.premature_retries(round_trip + timeout, timeout)?;
+        return Some(format!(
+            "WARN The nodes send requests again while the answers wait in the batcher, where a round trip takes up to \
+             {} ms. {:.0} % of their messages were such repeats. That is their retry timeout, not the cost of batching.",
+            (round_trip + 2 * timeout).as_millis(),
+            retries.share * 100.0
+        ));
+    }
     let premature = result.journal.hasty_resends(round_trip).map(|retries| {
         let names = result.history.nodes();
         let [src, dest] = [retries.link.0, retries.link.1].map(|node| names[node.index()].as_str());

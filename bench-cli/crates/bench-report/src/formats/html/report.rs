@@ -37,13 +37,16 @@ pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, answer: O
     let others: Vec<&Picture> = report.pictures.iter().filter(|picture| Some(*picture) != fit).collect();
     let (frontier, others): (Vec<&Picture>, Vec<&Picture>) =
         others.into_iter().partition(|picture| picture.name.ends_with(FRONTIER));
+    let forecast = conclusions.with_batcher();
+    let rows = [report.sweep.records, forecast.map_or(&[], Conclusions::records)].concat();
     let sections = [
         ("failed", "Failed runs", failed(conclusions)),
+        ("failed-forecast", "Failed runs with a batcher", forecast.and_then(failed)),
         ("advice", "Recommendation", advice(report, conclusions, answer)),
         ("frontier", "Messages against latency", pictures(&frontier)),
         ("figures", "Measurements", Some(measurements(conclusions))),
         ("pictures", "Plots", pictures(&others)),
-        ("runs", "All runs", Some(runs::table(report.sweep.records, report.csv))),
+        ("runs", "All runs", Some(runs::table(&rows, report.csv))),
         ("run", "What was run", Some(provenance(report))),
     ];
     let present = || sections.iter().filter_map(|(id, name, body)| Some((id, name, body.as_ref()?)));

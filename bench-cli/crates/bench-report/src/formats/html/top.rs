@@ -30,7 +30,7 @@ pub(crate) fn section(
         Some(answer) => vec![Line::Prose(answer.findings[0].clone())],
         None => answer::all(conclusions),
     };
-    let (lines, more) = fitted_lines::lines(conclusions);
+    let (lines, more) = fitted_lines::lines(conclusions.with_lines());
     html! {
         section class="first" aria-label="Summary" {
             div {

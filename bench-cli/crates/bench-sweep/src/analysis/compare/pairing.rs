@@ -80,7 +80,10 @@ pub fn pairs<'a, 'r>(
     let mut pairs = Vec::new();
     for alike in RULES {
         let only = |one: &Series<'r>, among: &[&'a Series<'r>]| {
-            let mut like_it = among.iter().copied().filter(|other| alike(one, other));
+            let mut like_it = among
+                .iter()
+                .copied()
+                .filter(|other| alike(one, other) && has_batcher(one) == has_batcher(other));
             like_it.next().filter(|_| like_it.next().is_none())
         };
         let found: Vec<_> = left[0]
@@ -99,6 +102,11 @@ pub fn pairs<'a, 'r>(
     // Restore the baseline's order.
     pairs.sort_by_key(|(one, _)| before.iter().position(|series| series.name == one.name));
     pairs
+}
+
+/// A batcher's timeout is not the node's, so such runs are no counterparts of others.
+fn has_batcher(series: &Series<'_>) -> bool {
+    series.records.iter().any(|record| record.run.has_batcher())
 }
 
 /// Returns the display name of a pair of series, such as `hub → direct`.

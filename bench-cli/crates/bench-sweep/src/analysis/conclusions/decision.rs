@@ -4,6 +4,7 @@ use bench_harness::settings::Settings;
 
 use super::curve::Curve;
 use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy};
+use super::{TreeForecast, remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::runs::Failure;
@@ -68,6 +69,8 @@ pub struct Decision<'a> {
     pub(super) recommendation: Option<Recommendation<'a>>,
     rejections: Vec<Rejection<'a>>,
     remedy: Option<Remedy<'a>>,
+    is_as_it_is: bool,
+    on_tree: Option<TreeForecast<'a>>,
 }
 
 impl<'a> Decision<'a> {
@@ -91,6 +94,8 @@ impl<'a> Decision<'a> {
                 .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
             crossing: crossing(series, curves, &advice),
             remedy: remedy(series, &by_series, &limits),
+            is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
+            on_tree: TreeForecast::new(&sweep.on_tree, &limits),
             recommendation: None,
             rejections: Vec::new(),
             candidates,
@@ -118,6 +123,40 @@ impl<'a> Decision<'a> {
     /// Returns what must change, if every configuration misses a limit. It is that of the most promising series.
     pub fn remedy(&self) -> Option<&Remedy<'a>> {
         self.remedy.as_ref()
+    }
+
+    /// Returns the only configuration, if the node has neither a batch timeout nor a parameter.
+    pub fn as_it_is(&self) -> Option<&Candidate<'a>> {
+        self.candidates.first().filter(|_| self.is_as_it_is)
+    }
+
+    /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
+    pub fn needs_batching(&self) -> bool {
+        let goal = self.limits().goal();
+        self.remedy()
+            .is_some_and(|remedy| remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&goal))
+    }
+
+    /// Returns how long a typical value waits in nodes, in the first run.
+    pub fn waited_ms(&self) -> Option<u64> {
+        Some(remedy::routes(self.candidates.first()?.runs[0])?.median.waited_ms)
+    }
+
+    /// Returns whether the runs are shorter than those of the challenge, so that they justify no change of design.
+    pub fn is_too_short(&self) -> bool {
+        self.candidates.iter().any(|candidate| self.limits().is_too_short(&candidate.run().settings))
+    }
+
+    /// Returns a run of the configuration from which to try `tree4`, if the node follows a deeper suggested topology.
+    pub fn start_of_tree(&self) -> Option<&'a RunRecord> {
+        let recommended = self.recommendation().map(|recommendation| &recommendation.best);
+        let start = recommended.or(self.remedy().map(|remedy| &remedy.witness))?;
+        (remedy::could_use_tree(&start.runs) && !self.is_too_short()).then_some(start.runs[0])
+    }
+
+    /// Returns what runs on `tree4` have shown.
+    pub fn on_tree(&self) -> Option<&TreeForecast<'a>> {
+        self.on_tree.as_ref()
     }
 
     /// Returns whether other batch timeouts need no measuring: one is confirmed, or none can pass.
@@ -286,7 +325,7 @@ fn remedy<'a>(
     candidates: &[Vec<Candidate<'a>>],
     limits: &Limits,
 ) -> Option<Remedy<'a>> {
-    if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
+    if series.iter().any(|series| series.axis != Parameter::BatchTimeout && !series.is_as_it_is()) {
         return None;
     }
     let remedies: Option<Vec<Remedy<'a>>> =

@@ -21,6 +21,7 @@ mod remedy;
 mod scenario;
 #[cfg(test)]
 mod tests;
+mod tree;
 
 use std::cell::OnceCell;
 use std::sync::LazyLock;
@@ -33,6 +34,7 @@ pub use self::recommendation::{MissingCheck, Partitioned, Recommendation};
 pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
 pub use self::scenario::Scenario;
+pub use self::tree::TreeForecast;
 use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
@@ -70,6 +72,7 @@ pub struct Conclusions<'a> {
     scenarios: Vec<Scenario<'a>>,
     failures: Vec<Failure<'a>>,
     warnings: Vec<Warning>,
+    with_batcher: Option<Box<Conclusions<'a>>>,
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
@@ -80,6 +83,10 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
     let grid = runs.grid();
     Conclusions {
         by_default_axis: Series::group(grid),
+        with_batcher: runs
+            .with_batcher
+            .as_ref()
+            .map(|batched| Box::new(conclude(batched, View { axis: None, ..view }))),
         on_words: view.axis.and_then(|axis| Series::group_on_words(axis, grid)),
         ..Conclusions::new(runs, Series::group_on(view.axis, grid), view)
     }
@@ -121,6 +128,7 @@ impl<'a> Conclusions<'a> {
             by_default_axis: series.clone(),
             series,
             on_words: None,
+            with_batcher: None,
             curves,
             scenarios,
             failures,
@@ -131,6 +139,16 @@ impl<'a> Conclusions<'a> {
 
     pub fn runs(&self) -> &'a SweepRuns {
         self.runs
+    }
+
+    /// Returns the forecast for the same node with a batcher, if one was measured. It decides no gate.
+    pub fn with_batcher(&self) -> Option<&Conclusions<'a>> {
+        self.with_batcher.as_deref()
+    }
+
+    /// Returns the conclusions that have lines to show: the forecast, if the node itself has no timeout.
+    pub fn with_lines(&self) -> &Conclusions<'a> {
+        self.with_batcher().unwrap_or(self)
     }
 
     /// Returns the rows of the grid, in the order in which their runs ended.

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use bench_harness::settings::{Faults, WorkloadKind};
-use bench_test::options::usage::PROGRAM;
 
 use super::{Candidate, Choice, Decision};
 use crate::analysis::runs::Confirmation;
 use crate::analysis::{Goal, SweepRuns};
 use crate::record::RunRecord;
-use crate::spec::{Limits, Node, RunSpec, SweepSpec};
+use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// The smallest relative improvement that is worth a change.
 pub(crate) const MIN_GAIN: f64 = 0.03;
@@ -123,8 +122,9 @@ fn missing_checks(
     if sweep.lacks_as_written() {
         missing.push(MissingCheck::AsWritten);
     }
-    let is_search_planned =
-        sweep.patch_base.is_some() && sweep.tuned.is_none() && spec.has_default_timeouts();
+    let is_search_planned = (sweep.patch_base.is_some() || spec.has_batcher())
+        && sweep.tuned.is_none()
+        && spec.has_default_timeouts();
     let has_search_ended =
         best.confirmation.is_some() || sweep.searched.iter().any(|searched| searched.bounds == goal.bounds);
     if is_search_planned && !has_search_ended {
@@ -132,7 +132,7 @@ fn missing_checks(
     }
     let needs_partitions =
         goal.challenge.is_some() && is_tried_with_partitions(spec) && with_partitions(best.run()).is_some();
-    if needs_partitions && !partitioned.is_some_and(RunRecord::is_result) {
+    if needs_partitions && sweep.with_batcher.is_none() && !partitioned.is_some_and(RunRecord::is_result) {
         missing.push(MissingCheck::Partitions);
     }
     missing
@@ -140,10 +140,7 @@ fn missing_checks(
 
 impl<'a> Partitioned<'a> {
     fn new(record: &'a RunRecord, sweep: &SweepRuns) -> Partitioned<'a> {
-        let spec = SweepSpec::like(sweep.spec.as_ref(), &[&record.run]);
-        let command =
-            spec.and_then(|spec| spec.seeded_test_command(PROGRAM, &Limits::default(), record.run.seed));
-        Partitioned { record, command }
+        Partitioned { record, command: sweep.test_command(&record.run) }
     }
 }
 

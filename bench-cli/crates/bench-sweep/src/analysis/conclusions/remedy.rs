@@ -45,7 +45,8 @@ impl<'a> Remedy<'a> {
         }
         let follows_topology =
             correct.iter().flat_map(|candidate| &candidate.runs).all(|run| follows_topology(run));
-        let missed_on_network = if follows_topology || has_fixed_routes(&correct) {
+        let has_no_timeout = shortest.run().batch_timeout.is_none();
+        let missed_on_network = if follows_topology || has_no_timeout || has_fixed_routes(&correct) {
             missed_without_waiting(shortest, goal)
         } else {
             None
@@ -67,6 +68,13 @@ impl<'a> Remedy<'a> {
             needs_other_topology: follows_topology && has_deep_topology(witness.runs[0]),
             witness: witness.clone(),
         })
+    }
+
+    /// Returns whether batching could remove what the witness misses: it only ever adds latency.
+    pub(super) fn is_batching(&self, goal: &Goal) -> bool {
+        let is_too_slow =
+            self.shortfall == Shortfall::Network || self.witness.runs.iter().all(|run| is_slow(run, goal));
+        !is_too_slow && goal.missed_by(&self.witness.runs).contains(&MetricDef::MSGS_PER_OP)
     }
 
     pub fn rules_out_all_timeouts(&self) -> bool {
@@ -118,6 +126,11 @@ fn missed_without_waiting(candidate: &Candidate<'_>, goal: &Goal) -> Option<&'st
     Some(metric)
 }
 
+/// Returns whether values have travelled along the suggested topology in all `runs`, and `tree4` has fewer hops.
+pub(super) fn could_use_tree(runs: &[&RunRecord]) -> bool {
+    !runs.is_empty() && runs.iter().all(|run| follows_topology(run) && has_deep_topology(run))
+}
+
 /// Returns whether `tree4` or `total` would give fewer hops than the topology of `run`.
 fn has_deep_topology(run: &RunRecord) -> bool {
     ![Topology::Tree4, Topology::Total].contains(&run.settings().topology)
@@ -125,7 +138,7 @@ fn has_deep_topology(run: &RunRecord) -> bool {
 }
 
 /// Returns the routes of a run, unless faults may have caused detours.
-fn routes(run: &RunRecord) -> Option<&Routes> {
+pub(super) fn routes(run: &RunRecord) -> Option<&Routes> {
     if !run.settings().nemesis.faults.is_empty() || run.settings().message_faults.loss > 0.0 {
         return None;
     }

@@ -29,7 +29,9 @@ impl Warning {
     /// Warns if the node appears to ignore its batch timeout.
     pub fn flat(series: &Series<'_>) -> Option<Warning> {
         is_flat(series).then(|| {
-            let advice = if messages_vary(series) {
+            let advice = if series.records.iter().any(|record| record.run.has_batcher()) {
+                ": values do not travel in messages between nodes".to_owned()
+            } else if messages_vary(series) {
                 ", although msgs/op does: the node forwards values without waiting for its timer".to_owned()
             } else if series.records.iter().any(|record| record.run.source_flags().is_some()) {
                 ": is it the right constant? --vary names another".to_owned()
@@ -38,7 +40,8 @@ impl Warning {
             } else {
                 format!(
                     ": does the node read {BATCH_TIMEOUT_VARIABLE}? This environment variable holds the timeout in \
-                     milliseconds. For a constant in the code, give --source instead of --bin. For a flag, add --node-args '--batch-timeout={{batch_timeout}}'"
+                     milliseconds. For a constant in the code, give --source instead of --bin. For a flag, add --node-args '--batch-timeout={{batch_timeout}}'. \
+                     If the node does not batch, add --batcher"
                 )
             };
             let text = format!("{}: latency does not depend on the batch timeout{advice}", series.name);

@@ -1,6 +1,7 @@
 //! Warnings that a sweep's results may be unreliable. Every output prints the same warnings: the terminal,
 //! `summary.md`, `report.html`, `confirm.md` and `parity.txt`.
 
+mod batcher;
 mod ignored_timeout;
 mod loss;
 #[cfg(test)]
@@ -49,6 +50,7 @@ impl Warning {
         warnings
             .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
         warnings.extend(Warning::unread_timeouts(series));
+        warnings.extend(series.iter().filter_map(Warning::retries_behind_batcher));
         let mut missing = Vec::new();
         for &(series, lines) in curves.iter().filter(|(series, _)| !is_flat(series)) {
             warnings.extend(Warning::misfit(series, lines));
@@ -61,7 +63,9 @@ impl Warning {
         }
         // The fits of all quantiles usually fail for the same reason.
         missing.dedup();
-        warnings.extend(missing.into_iter().filter(|_| !Series::are_alternatives(series)));
+        if !Series::are_alternatives(series) && !series.iter().all(Series::is_as_it_is) {
+            warnings.extend(missing);
+        }
         warnings
     }
 

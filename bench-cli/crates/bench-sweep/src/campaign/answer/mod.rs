@@ -1,12 +1,14 @@
 //! Goes on from a sweep's grid to its answer: a measured value, its evidence and its patch.
 //!
 //! ```text
-//! grid ─► the source as written ─► search along the line (`tune`) ─► fresh runs ─► a run with partitions
+//! grid ─► the source as written ─► search along the line (`tune`) ─► fresh runs ─► a run with partitions ─► tree4
+//!   └─► without a batch timeout: all of this again, with a batcher
 //! ```
 //!
 //! These runs lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid. Each step depends only
 //! on the runs before it, so the same command resumes it.
 
+mod forecast;
 pub(crate) mod manifest;
 mod patches;
 pub(crate) mod removal;
@@ -30,6 +32,8 @@ use crate::supervise::stop::Stop;
 
 const SEARCH: &str = "answer/search";
 const PARTITIONS: &str = "answer/partitions";
+const BATCHER: &str = "answer/batcher";
+const TREE: &str = "answer/tree4";
 const PATCHES: &str = "answer/patches";
 
 /// A finished grid, and the limits within which an answer is wanted.
@@ -49,23 +53,40 @@ pub enum Reach {
     Listed,
 }
 
+/// What the user has left for the sweep to choose.
+#[derive(Clone, Copy, Debug)]
+pub struct Freedom {
+    pub reach: Reach,
+    /// Whether `--topology` was left out.
+    pub of_topology: bool,
+}
+
 impl Question<'_> {
     /// Returns whether [`Question::answer`] may have runs to make.
     pub fn needs_runs(&self) -> bool {
-        is_tried_with_partitions(&self.grid.spec) && self.grid.records.iter().any(RunRecord::is_ok)
+        (is_tried_with_partitions(&self.grid.spec) || self.grid.spec.has_batcher())
+            && self.grid.records.iter().any(RunRecord::is_ok)
     }
 
     /// Makes the runs after the grid. A step that cannot be finished does not keep the later ones from running.
     ///
     /// # Errors
     /// The first error of any step. A stop is no error.
-    pub fn answer(&self, reach: Reach, observer: &mut impl Observer) -> anyhow::Result<()> {
-        let mut steps = Vec::new();
-        if self.options.kept_node.source().is_some() {
-            steps.push(self.measure_as_written(observer));
-            steps.push(self.search(reach, observer));
+    pub fn answer(&self, freedom: Freedom, observer: &mut impl Observer) -> anyhow::Result<()> {
+        if let Some(batched) = self.spec_with_batcher()? {
+            return self.forecast_batcher(&batched, freedom, observer);
         }
-        steps.push(self.try_partitions(observer));
+        let mut steps = Vec::new();
+        if self.options.kept_node.source().is_some() || self.grid.spec.has_batcher() {
+            steps.push(self.measure_as_written(observer));
+            steps.push(self.search(freedom.reach, observer));
+        }
+        if is_tried_with_partitions(&self.grid.spec) {
+            steps.push(self.try_partitions(observer));
+        }
+        if freedom.of_topology && freedom.reach == Reach::AnyTimeout {
+            steps.push(self.forecast_tree(observer));
+        }
         steps.into_iter().collect()
     }
 
@@ -82,7 +103,11 @@ impl Question<'_> {
             manifest.tuned = self.limits.first().copied();
             manifest.confirmed = confirmed;
         })?;
-        if self.needs_runs() { self.try_partitions(observer) } else { Ok(()) }
+        if self.needs_runs() && is_tried_with_partitions(&self.grid.spec) {
+            self.try_partitions(observer)
+        } else {
+            Ok(())
+        }
     }
 
     /// Stores a patch for each configuration that has run.
@@ -174,6 +199,18 @@ impl Question<'_> {
         purpose: &str,
         observer: &mut impl Observer,
     ) -> anyhow::Result<()> {
+        if !runs.is_empty() && !self.is_stopped() {
+            observer.on(Event::Noted(purpose))?;
+        }
+        self.run_chosen_in(subfolder, runs, observer)
+    }
+
+    fn run_chosen_in(
+        &self,
+        subfolder: &str,
+        runs: Vec<RunSpec>,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<()> {
         let Some(mut spec) = SweepSpec::like(Some(&self.grid.spec), &runs.iter().collect::<Vec<_>>()) else {
             return Ok(());
         };
@@ -185,7 +222,6 @@ impl Question<'_> {
         if let Some(stored) = folder::spec_in(&options.directory)? {
             spec.grid.include(&stored.grid);
         }
-        observer.on(Event::Noted(purpose))?;
         sweep::run_chosen(&spec, Some(runs), &options, observer).map(drop)
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::manifest::{FILE, FOLDER};
+use super::{BATCHER, TREE};
 use super::{PARTITIONS, PATCHES, SEARCH};
 use crate::campaign::sweep::folder::{self, files_in};
 use crate::campaign::tune;
@@ -17,7 +18,12 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
     }
     let mut foreign = Vec::new();
     for entry in files_in(&sweep.join(FOLDER)) {
-        if entry == sweep.join(SEARCH) || entry == sweep.join(PARTITIONS) {
+        if entry == sweep.join(BATCHER) {
+            let mut others = folder::foreign_files_of_part(&entry);
+            others.retain(|file| *file != entry.join(FOLDER));
+            foreign.extend(others);
+            foreign.extend(foreign_files(&entry));
+        } else if [SEARCH, PARTITIONS, TREE].iter().any(|part| entry == sweep.join(part)) {
             let checks = tune::check_folders(&entry);
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| !checks.contains(file));

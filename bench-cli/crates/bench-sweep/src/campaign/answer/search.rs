@@ -96,7 +96,10 @@ fn are_same(first: &Limits, second: &Limits) -> bool {
 fn is_worth_a_search(decision: &Decision<'_>, reach: Reach) -> bool {
     let can_pass = decision.remedy().is_none_or(|remedy| !remedy.rules_out_all_timeouts());
     let has_effect = !matches!(decision.choice(), Choice::Indifferent);
-    can_pass && has_effect && (reach == Reach::AnyTimeout || is_written_between_listed(decision))
+    can_pass
+        && has_effect
+        && decision.as_it_is().is_none()
+        && (reach == Reach::AnyTimeout || is_written_between_listed(decision))
 }
 
 /// Returns whether the source's own timeout lies between the listed ones and beats them all. The list itself then has

@@ -6,6 +6,8 @@
 //! | `answer/search` | the source as written, and the search |
 //! | `answer/search/check-N`, or `check-N` of `tune` | check |
 //! | `answer/partitions` | partitions |
+//! | `answer/batcher`, which may have an `answer` of its own | the forecast with a batcher |
+//! | `answer/tree4` | the forecast for that topology |
 //!
 //! Each has a `sweep.csv` with the last attempts, and may have an `attempts.csv` with earlier ones.
 
@@ -15,6 +17,7 @@ use std::path::{Path, PathBuf};
 use bench_test::source::relative;
 
 use super::manifest::{Confirmed, Manifest};
+use super::{BATCHER, TREE};
 use super::{PARTITIONS, SEARCH};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Check, Confirmation, PatchBase, Purpose};
@@ -39,7 +42,12 @@ impl SweepRuns {
     pub fn read_folder(directory: &Path, spec: Option<&SweepSpec>, grid: &[RunRecord]) -> SweepRuns {
         let mut reader = Reader { directory, spec, runs: SweepRuns::from_rows(grid) };
         reader.runs.spec = spec.cloned();
-        reader.runs.written = folder::build_in(directory).own_values();
+        let build = folder::build_in(directory);
+        reader.runs.written = build.own_values();
+        if let Some(source) = build.source {
+            reader.runs.lacks_timeout = source.batcher_timeouts.is_some();
+            reader.runs.is_retry_timer = source.is_retry_timer;
+        }
         reader.add_replaced(Path::new(""), grid, Purpose::Grid);
         if let Some(spec) = spec {
             let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
@@ -51,6 +59,7 @@ impl SweepRuns {
             reader.add_checks(Path::new(SEARCH));
             reader.add_partitions();
             reader.add_manifest(spec);
+            reader.add_forecasts();
         }
         reader.runs
     }
@@ -83,6 +92,19 @@ impl Reader<'_> {
         let records = self.records_in(Path::new(PARTITIONS));
         self.add_replaced(Path::new(PARTITIONS), &records, Purpose::Partitions);
         self.runs.add(Purpose::Partitions, records);
+    }
+
+    /// Leaves out a forecast that is damaged, since it says nothing about the node as it is written.
+    fn add_forecasts(&mut self) {
+        let unreadable = self.runs.unreadable.len();
+        self.runs.on_tree = self.records_in(Path::new(TREE));
+        self.runs.unreadable.truncate(unreadable);
+        let Ok(stored) = StoredSweep::read(&self.directory.join(BATCHER)) else { return };
+        if !stored.records.is_empty() {
+            let mut batched = SweepRuns::read(&stored);
+            batched.prefix_logs(Path::new(BATCHER));
+            self.runs.with_batcher = Some(Box::new(batched));
+        }
     }
 
     /// Adds the checks of the search in the subfolder `search`.

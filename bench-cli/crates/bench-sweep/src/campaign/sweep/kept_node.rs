@@ -16,6 +16,7 @@ use anyhow::bail;
 use bench_harness::settings::NodeCommand;
 use bench_test::options::start_date::StartDate;
 use bench_test::options::value::Value;
+use bench_test::options::value_list::ValueList;
 use bench_test::program::on_path;
 use bench_test::source::{Profile, Purpose, Source};
 
@@ -126,6 +127,20 @@ impl KeptNode {
     #[doc(hidden)]
     pub fn source(&self) -> Option<&Source> {
         self.source.as_deref()
+    }
+
+    /// Returns the timeouts for a forecast with a batcher, if the node's source has no batch timeout.
+    #[doc(hidden)]
+    pub fn batcher_timeouts(&self) -> Option<&ValueList> {
+        self.build.as_ref()?.source.as_ref()?.batcher_timeouts.as_ref()
+    }
+
+    /// Returns the state for the runs of that forecast.
+    pub(crate) fn behind_batcher(mut self) -> KeptNode {
+        if let Some(source) = self.build.as_mut().and_then(|build| build.source.as_mut()) {
+            source.batcher_timeouts = None;
+        }
+        self
     }
 
     /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.

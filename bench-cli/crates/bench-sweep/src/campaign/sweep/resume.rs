@@ -7,6 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use bench_test::options::batcher::BATCHER_VARIABLE;
 use bench_test::options::list::Choice;
 use jiff::Timestamp;
 
@@ -132,7 +133,11 @@ pub(crate) fn differences<'a>(
         both("engine", &|spec| spec.engine.to_string()),
         both("node_bin", &|spec| spec.node.shown()),
         both("node_args", &|spec| spec.args.to_string()),
-        both("node_env", &|spec| spec.env.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")),
+        both("--batcher", &|spec| if spec.has_batcher() { "given" } else { "not given" }.to_owned()),
+        both("node_env", &|spec| {
+            let variables = spec.env.iter().filter(|variable| variable.name() != BATCHER_VARIABLE);
+            variables.map(ToString::to_string).collect::<Vec<_>>().join(" ")
+        }),
         both("seed", &|spec| spec.seed.to_string()),
     ];
     if !may_extend {

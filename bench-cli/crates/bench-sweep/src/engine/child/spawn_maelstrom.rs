@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_test::config::DATA_VARIABLE;
 use bench_test::judge::Cause;
+use bench_test::options::batcher;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::options::start_date::variables_of;
@@ -61,6 +62,10 @@ impl Engine {
             if clock == ClockKind::Real {
                 arguments.push("--real-time".into());
             }
+            arguments.extend(batcher::flags(&node.env).into_iter().map(OsString::from));
+        } else if let Ok(Some(batched)) = batcher::command(node, &node.bin) {
+            arguments.extend(node_arguments(&batched));
+            return arguments;
         }
         arguments.extend(node_arguments(node));
         arguments

@@ -32,7 +32,7 @@ impl Driver<'_> {
             if self.nodes.process(dest).send(now, || line(&self.names)) > MAX_UNREAD_BYTES {
                 self.run.pause(dest);
             }
-            self.flood.count_received(dest);
+            self.flood.count_received(dest, &payload);
             self.journal.deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
             self.check_signals()?;
         }

@@ -355,7 +355,7 @@ impl<'a> Driver<'a> {
             let busiest = || self.names.of(self.flood.busiest(&self.names));
             message_storm::ensure_no_storm(
                 self.spec.names.len(),
-                counts.servers.sent,
+                counts.servers.sent + self.flood.batched(),
                 counts.request_delays.count,
                 self.now().saturating_since(Time::ZERO),
                 busiest,

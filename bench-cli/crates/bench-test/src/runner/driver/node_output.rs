@@ -103,6 +103,7 @@ impl Driver<'_> {
         let Some(dest) = self.names.address(&message.dest) else {
             return Ok(Some(ProtocolError::Receiver(message.dest.into_owned(), shortened(line))));
         };
+        self.flood.count_batched(id, &message.body);
         self.flood.count_sent(&self.names, id, dest, line.len())?;
         if let Address::Client(_) = dest {
             self.journal.deliver((Address::Node(id), dest), (now, now), message.body.0.clone(), None);

@@ -62,7 +62,8 @@ impl fmt::Display for IgnoredParameter {
             "    with your flag's name; {{batch_timeout}} gives 50ms, and {{batch_timeout_ms}} gives 50"
         )?;
         writeln!(f, "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'")?;
-        writeln!(f, "  if it has no timeout, add:   --batch-timeout none")?;
+        writeln!(f, "  if it does not batch, add:   --batcher, which shows what batching would give")?;
+        writeln!(f, "  to measure it as it is, add: --batch-timeout none")?;
         write!(f, "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, --force starts over")
     }
 }
@@ -96,8 +97,10 @@ pub(super) struct Suspect {
 
 impl Suspect {
     pub fn all(spec: &SweepSpec) -> Vec<Suspect> {
-        let of_node =
-            |parameter: &&Parameter| matches!(parameter, Parameter::BatchTimeout | Parameter::User(_));
+        let of_node = |parameter: &&Parameter| match parameter {
+            Parameter::BatchTimeout => !spec.has_batcher(),
+            other => matches!(other, Parameter::User(_)),
+        };
         let suspect = |parameter: &Parameter| Suspect { parameter: parameter.clone(), effect: None };
         varying(spec).filter(of_node).map(suspect).collect()
     }

@@ -36,6 +36,15 @@ fn language(file: &Path) -> Option<Language> {
     Language::from_path(file).or_else(|| Language::of(file, &is_bare().then(|| crate::program::head(file))??))
 }
 
+/// Returns whether `file` is an executable script in another language, and mentions a message that nodes must answer.
+fn is_other_script(file: &Path) -> bool {
+    let head =
+        crate::program::is_executable(file).then(|| crate::program::head(file)).flatten().unwrap_or_default();
+    head.starts_with(b"#!")
+        && Language::of(file, &head).is_some_and(|language| matches!(language, Language::Other(..)))
+        && read(file).contains("_ok")
+}
+
 fn is_root(folder: &Path) -> bool {
     ["pyproject.toml", "package.json", ".git"].iter().any(|name| folder.join(name).exists())
 }
@@ -179,6 +188,7 @@ impl Toolchain for Script {
                 nodes().filter(|file| entries.contains(file) || read(file).contains("__main__")).cloned(),
             );
         }
+        programs.extend(files.iter().filter(|file| is_other_script(file)).cloned());
         // A script without an extension is often an installed copy.
         let has_sources = programs.iter().any(|file| file.extension().is_some());
         programs.retain(|file| file.extension().is_some() || !has_sources);

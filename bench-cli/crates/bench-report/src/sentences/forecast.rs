@@ -1,0 +1,125 @@
+//! What a node without a batch timeout needs, and what a batcher or another topology would give.
+
+use bench_sweep::analysis::Goal;
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, TreeForecast};
+use bench_test::options::usage::PROGRAM;
+
+use super::answer::{Line, latencies};
+use super::no_answer;
+
+/// Values that wait longer than this in nodes have met a timer, and not just a busy node.
+const MIN_TIMER_MS: u64 = 25;
+
+/// Returns the verdict on a node that is measured as it is, without the title of the limits.
+pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
+    let goal = decision.limits().goal();
+    if let Some(failed) = node.runs.iter().find(|run| run.is_result() && !run.is_ok()) {
+        return format!("as it is written, the node fails: {}", failed.measured.reason.trim_end_matches('.'));
+    }
+    let figures = figures(node, &goal);
+    match decision.remedy() {
+        Some(_) if decision.is_too_short() => {
+            format!("as it is written, the node misses the limits: {figures}")
+        }
+        Some(_) if decision.needs_batching() => {
+            format!("as it is written, the node needs fewer messages: {figures}")
+        }
+        Some(remedy) => {
+            format!(
+                "as it is written, the node misses the limits: {figures}{}",
+                no_answer::need(remedy, &goal)
+            )
+        }
+        None if decision.is_met() => format!("as it is written, the node passes: {figures}"),
+        None => format!("as it is written, the node {}: {figures}", no_answer::obstacle(decision, node)),
+    }
+}
+
+fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
+    let limit =
+        goal.bound(MetricDef::MSGS_PER_OP).map(|limit| format!(" (limit {limit})")).unwrap_or_default();
+    let messages =
+        node.median(MetricDef::MSGS_PER_OP).map(|messages| format!("{messages:.2} msgs/op{limit}"));
+    format!("{}{}", messages.unwrap_or_else(|| "no figures".to_owned()), latencies(node, goal))
+}
+
+/// Says how to go on with a node that is measured as it is, unless a forecast has done so.
+pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
+    let Some(node) = decision.as_it_is() else { return Vec::new() };
+    if let Some(failed) = node.runs.iter().find(|run| run.is_result() && !run.is_ok()) {
+        let command = conclusions.runs().test_command(&failed.run);
+        return command
+            .into_iter()
+            .flat_map(|it| [Line::Prose("To see it:".to_owned()), Line::Command(it)])
+            .collect();
+    }
+    let mut lines = Vec::new();
+    if let Some(ms) =
+        decision.waited_ms().filter(|ms| *ms >= MIN_TIMER_MS && conclusions.runs().lacks_timeout)
+    {
+        lines.push(Line::Prose(format!(
+            "No batch timeout was found, but values wait {ms} ms in nodes. If that is a timer, name it with --vary FILE:LINE:ms."
+        )));
+    }
+    let invitation = match (decision.needs_batching(), decision.is_met()) {
+        _ if conclusions.with_batcher().is_some() => return lines,
+        (true, _) => "To see what sending them in batches would give:",
+        (false, true) => "To see what batching would save:",
+        (false, false) => return lines,
+    };
+    if conclusions.runs().spec.is_some() {
+        lines.extend([Line::Prose(invitation.to_owned()), Line::Repeat(vec!["--batcher".to_owned()])]);
+    }
+    lines
+}
+
+/// Says what to build, for a recommendation that was measured with a batcher.
+pub(super) fn batching(decision: &Decision<'_>, values: &str, figures: &str) -> String {
+    if decision.is_too_short() {
+        return format!("with a batcher at {values}, these short runs have {figures}");
+    }
+    format!(
+        "batching would pass. Send each peer one message every {values}, with the replies in it: {figures}"
+    )
+}
+
+/// Says what `tree4` would give. In real time, where that is not measured, gives the command that does.
+pub(super) fn on_tree(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
+    if let Some(forecast) = decision.on_tree() {
+        return vec![Line::Prose(tree_sentence(decision, forecast))];
+    }
+    let is_real_time = decision.start_of_tree().is_some_and(|start| !start.is_simulated());
+    let spec = conclusions.runs().spec.as_ref();
+    if !is_real_time || conclusions.scenarios().len() > 1 || spec.is_none() {
+        return Vec::new();
+    }
+    let mut flags = vec!["--topology".to_owned(), "tree4".to_owned()];
+    flags.extend(spec.filter(|spec| spec.has_batcher()).map(|_| "--batcher".to_owned()));
+    vec![
+        Line::Prose("It follows the suggested topology. To see what a tree would give:".to_owned()),
+        Line::Repeat(flags),
+    ]
+}
+
+fn tree_sentence(
+    decision: &Decision<'_>,
+    TreeForecast { runs, is_within_limits }: &TreeForecast<'_>,
+) -> String {
+    let every = runs[0].run.batch_timeout_ms().map(|ms| format!(", every {ms} ms")).unwrap_or_default();
+    let name = format!("Forecast with --topology tree4{every}");
+    if let Some(failed) = runs.iter().find(|run| !run.is_ok()) {
+        return format!("{name}: it fails ({}).", failed.measured.reason.trim_end_matches('.'));
+    }
+    let verdict = if *is_within_limits { "within" } else { "outside" };
+    let limits = decision.limits().goal().challenge.unwrap_or("the limits");
+    format!("{}, {verdict} {limits}.", super::answer::medians(&name, runs))
+}
+
+/// Returns the command that repeats the sweep in `folder` as a new one, with further `flags`.
+pub fn repeat_command(folder: &std::path::Path, flags: &[String]) -> String {
+    use bench_test::options::shell;
+    format!("{PROGRAM} sweep --spec {} {}", shell::path(folder), shell::join(flags))
+}

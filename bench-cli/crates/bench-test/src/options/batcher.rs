@@ -1,0 +1,50 @@
+//! `--batcher`: the node runs behind the batcher of the `node` crate.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use super::template::EnvTemplate;
+use bench_harness::settings::NodeCommand;
+
+/// Carries the batcher's timeout in ms among a node's variables, since the public types that describe a run cannot get
+/// a field. So `sweep.toml` and each row store it. No node sees it.
+pub const BATCHER_VARIABLE: &str = "BENCH_CLI_BATCHER_MS";
+
+/// What follows the name of a node that runs behind the batcher.
+pub const WITH_A_BATCHER: &str = " with a batcher";
+
+/// Returns the variable that gives the batch timeout of each run to the batcher.
+pub fn template() -> EnvTemplate {
+    format!("{BATCHER_VARIABLE}={{batch_timeout_ms}}").parse().expect("its braces are matched")
+}
+
+/// Returns the timeout of the batcher, if a node with these variables has one.
+pub fn timeout_in(env: &[(String, String)]) -> Option<Duration> {
+    let (_, ms) = env.iter().rfind(|(name, _)| name == BATCHER_VARIABLE)?;
+    ms.parse().ok().map(Duration::from_millis)
+}
+
+/// Returns the flags of `test` that give a node with these variables its batcher, if it has one.
+pub fn flags(env: &[(String, String)]) -> Vec<String> {
+    let Some(timeout) = timeout_in(env) else { return Vec::new() };
+    vec!["--batcher".to_owned(), "--batch-timeout".to_owned(), format!("{}ms", timeout.as_millis())]
+}
+
+/// Returns the command that starts `bin`, the program of `node`, behind its batcher. Returns `None` if it has none.
+pub fn command(node: &NodeCommand, bin: &Path) -> io::Result<Option<NodeCommand>> {
+    let flags = flags(&node.env);
+    if flags.is_empty() {
+        return Ok(None);
+    }
+    let mut args = vec!["node".to_owned()];
+    args.extend(flags);
+    args.push(bin.display().to_string());
+    args.extend(node.args.iter().cloned());
+    Ok(Some(NodeCommand { bin: std::env::current_exe()?, args, env: node.env.clone() }))
+}
+
+/// Returns how many messages of a node `body` stands for.
+pub(crate) fn message_count(body: &str) -> u64 {
+    node::batcher::format::bodies(body).map_or(1, |bodies| bodies.len() as u64)
+}

@@ -1,0 +1,134 @@
+//! `--batcher`, and the answer for a node without a batch timeout.
+#![cfg(simulated)]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixture_node, records};
+use crate::source::says;
+
+const SMALL: &str = "--engine simulated --seed 1 --rate 50 --time-limit 2 --recovery 3 --no-plots --runs 2";
+
+/// Copies `forward.go`, with one replacement.
+fn forwarder(old: &str, new: &str) -> Place {
+    let place = Place::new();
+    let code = fs::read_to_string(fixture_node("source/forward.go")).unwrap();
+    fs::write(place.path("main.go"), code.replace(old, new)).unwrap();
+    place
+}
+
+fn assert_says(said: &str, phrases: &[&str]) {
+    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    for phrase in phrases {
+        assert!(said.contains(phrase), "{phrase:?} is not in: {said}");
+    }
+}
+
+#[test]
+fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = forwarder("", "");
+    let limits = "--max-msgs-per-op 2 --max-latency 2s --batch-timeout 200,300";
+    let sweep = format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
+    let said = says(&place, &sweep, 3, "no batch timeout");
+    let forecast = "batching would pass. Send each peer one message every 300 ms, with the replies in it";
+    assert_says(&said, &["as it is written, the node needs fewer messages", "makes 2 hops", forecast]);
+    assert!(!said.contains("git apply") && !place.path("out/best.patch").exists(), "{said}");
+    assert!(records(&place.path("out")).iter().all(|record| !record.run.has_batcher()));
+    let batched = records(&place.path("out/answer/batcher"));
+    assert!(batched.len() == 4 && batched.iter().all(|record| record.series().ends_with(" with a batcher")));
+    for report in ["summary.md", "report.html"] {
+        assert_says(
+            &fs::read_to_string(place.path("out").join(report)).unwrap(),
+            &["Forecast with a batcher"],
+        );
+    }
+
+    let resumed = "sweep --spec out --out out --no-plots";
+    assert_says(&says(&place, resumed, 0, "batching would pass"), &[forecast]);
+    assert_eq!(records(&place.path("out/answer/batcher")), batched);
+    says(&place, "sweep --spec out --out out --batcher", 1, "--batcher: not given there, given now");
+    // Asked for, the batcher is what the gate judges.
+    says(
+        &place,
+        "sweep --spec out --out batched --batcher --no-plots --fail-if unmet",
+        0,
+        "batching would pass",
+    );
+    assert!(!says(&place, "plot out batched -o both.svg", 0, " with a batcher").contains('→'));
+    says(&place, &format!("{sweep} --force --batch-timeout none"), 3, "sweep --spec out --batcher");
+    assert!(!place.path("out/answer/batcher").exists());
+}
+
+#[test]
+fn any_other_node_without_a_timeout_is_told_where_it_stands() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let sweep = |flags: &str| format!("sweep --source . {SMALL} --out out --force {flags}");
+    let place = forwarder("", "");
+    let passing = says(&place, &sweep("--node-count 2 --max-msgs-per-op 9"), 0, "--spec out --batcher");
+    assert_says(&passing, &["as it is written, the node passes", "To see what batching would save"]);
+    let far = "--node-count 9 --latency 300 --recovery 3 --max-msgs-per-op 1 --max-latency 500ms";
+    let slow = says(&place, &sweep(far), 0, "Forecast with --topology tree4");
+    assert_says(&slow, &["It needs fewer hops"]);
+    assert!(!place.path("out/answer/batcher").exists());
+    assert_eq!(records(&place.path("out/answer/tree4")).len(), 3);
+    for no_advice in ["--topology grid", "--batch-timeout none"] {
+        assert!(!says(&place, &sweep(&format!("{far} {no_advice}")), 0, "as it is").contains("Forecast"));
+    }
+    let short = says(&place, &sweep("--node-count 9 --latency 300 --limit 3d"), 0, "--time-limit 20");
+    assert!(!short.contains("It needs") && !short.contains("tree4"), "{short}");
+
+    let lossy = forwarder("peer != request.Src", "peer != request.Src && value%7 != 3");
+    let lost =
+        says(&lossy, &sweep("--node-count 3 --max-msgs-per-op 0.1"), 1, "as it is written, the node fails");
+    let flags = lost.lines().find_map(|line| line.split_once("bench-cli test ")).unwrap().1;
+    says(&lossy, &format!("test {flags}"), 1, "Lost value");
+    assert_says(
+        &says(&lossy, &format!("test {flags} --batcher --batch-timeout 100"), 1, "Lost"),
+        &["never sent"],
+    );
+    says(&lossy, "tune --source . --challenge 3e", 2, "add --batcher");
+}
+
+#[test]
+fn a_retry_timer_is_called_so_and_varied_only_if_that_reaches_the_limits() {
+    let place = Place::new();
+    fs::copy(fixture_node("source/retry.py"), place.path("node.py")).unwrap();
+    let sweep = |limit: u32| {
+        format!(
+            "sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op {limit} --out {limit}"
+        )
+    };
+    let passing = says(&place, &sweep(30), 0, "is a retry timer, which delays no value");
+    assert!(!passing.contains("git apply"), "{passing}");
+    assert_says(&says(&place, &sweep(4), 0, "git apply"), &["use 400 ms for the retry timer"]);
+
+    let test = "test -w broadcast --source . --node-count 2 --latency 10 --rate 20 --time-limit 1 --recovery 2 --no-plots";
+    let said = says(&place, &format!("{test} --batcher --batch-timeout 200"), 0, "WARN");
+    assert_says(&said, &["That is their retry timeout, not the cost of batching"]);
+}
+
+#[test]
+fn what_goes_wrong_behind_the_batcher_is_reported_as_the_nodes() {
+    let init = r#"read -r line; id=${line#*\"node_id\":\"}; id=${id%%\"*}; src=${line#*\"src\":\"}; src=${src%%\"*}
+        echo "{\"src\":\"$id\",\"dest\":\"$src\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}"; read -r line"#;
+    let flood = r#"exec yes "{\"src\":\"$id\",\"dest\":\"n$((1 - ${id#n}))\",\"body\":{\"text\":\"$(printf %9000s)\"}}""#;
+    let cases = [
+        ("echo 'out of luck' >&2; exit 3", 255, "STDERR: out of luck"),
+        ("kill -SEGV $$", 255, "crashed with signal 11"),
+        ("echo 'no message'; cat >/dev/null", 1, "no message"),
+        (flood, 253, "floods its STDOUT"),
+    ];
+    for (fault, status, report) in cases {
+        let place = Place::new();
+        fs::write(place.path("node"), format!("#!/bin/sh\n{init}\n{fault}\n")).unwrap();
+        fs::set_permissions(place.path("node"), fs::Permissions::from_mode(0o755)).unwrap();
+        let test = "test -w echo --bin ./node --node-count 2 --time-limit 1 --latency 500 --no-plots";
+        assert_says(&says(&place, &format!("{test} --batcher --batch-timeout 100"), status, ""), &[report]);
+    }
+}
