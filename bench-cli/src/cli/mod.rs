@@ -139,7 +139,7 @@ pub fn run() -> ExitCode {
         Command::Compare(args) => compare::run(&args),
         Command::Plot(args) => plot::run(&args),
         Command::Import(args) => import::run(&args),
-        Command::Soak(args) => soak::run(&args),
+        Command::Soak(args) => with_builds(|| soak::run(&args)),
         Command::Serve(args) => serve::run(&args),
         Command::Confirm(args) => guarded(|| confirm::run(&args)),
         Command::Merge(args) => merge::run(&args),
@@ -233,7 +233,14 @@ fn guarded<T>(work: impl FnOnce() -> T) -> T {
     if let Err(error) = &guard {
         errln!("warning: cannot start a guard ({error}); if bench-cli is killed, nodes may be left running");
     }
-    work()
+    with_builds(work)
+}
+
+/// Runs `work`, and then removes what `--source` has built for it.
+fn with_builds<T>(work: impl FnOnce() -> T) -> T {
+    let result = work();
+    bench_test::source::clean_up();
+    result
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 pub(crate) mod directory;
 pub mod executable;
+#[doc(hidden)]
+pub mod rebuild;
 pub(crate) mod folder;
 
 use std::ffi::OsString;

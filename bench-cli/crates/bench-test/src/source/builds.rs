@@ -1,6 +1,6 @@
 //! Builds each configuration's program once, and notices an edit that does not reach it.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{MutexGuard, PoisonError};
@@ -22,6 +22,8 @@ pub(super) struct Builds {
     has_begun: bool,
     /// The checksum of each compiled program.
     done: HashMap<PathBuf, Option<u32>>,
+    /// The program of a configuration that has each checksum.
+    measured: HashMap<u32, PathBuf>,
 }
 
 impl Source {
@@ -50,7 +52,7 @@ impl Source {
             configurations.iter().map(|values| self.edits(values)).collect::<anyhow::Result<Vec<_>>>()?;
         // The source as it is written shows whether the edits arrive.
         all.extend(self.project.toolchain.activity().map(|_| Vec::new()));
-        let (mut seen, mut checksums) = (HashSet::new(), BTreeSet::new());
+        let mut seen = HashSet::new();
         all.retain(|edits| seen.insert(self.path(edits, false)));
         let (bar, mut outcome) = (self.progress("building", all.len()), Ok(()));
         in_parallel(
@@ -59,13 +61,18 @@ impl Source {
             |edits| self.built(edits, self.is_tested_in_place(edits)),
             |built| {
                 bar.inc(1);
-                outcome = built.map(|program| checksums.extend([self.checksum(&program)]));
+                outcome = built.and_then(|program| self.ensure_distinct(program));
                 outcome.is_ok()
             },
         );
-        outcome?;
-        let places = self.varied().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        ensure!(all.len() < 2 || checksums.len() > 1 || checksums.contains(&None), "{}", unreached(&places));
+        outcome
+    }
+
+    /// Fails if another configuration has the same program, since one of their rows would be wrong.
+    fn ensure_distinct(&self, program: PathBuf) -> anyhow::Result<()> {
+        let Some(checksum) = self.checksum(&program) else { return Ok(()) };
+        let is_distinct = *self.builds().measured.entry(checksum).or_insert(program.clone()) == program;
+        ensure!(is_distinct, unreached(&self.varied().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")));
         Ok(())
     }
 
@@ -85,7 +92,6 @@ impl Source {
                 .filter(|_| !self.is_quiet)
                 .iter()
                 .for_each(|what| errln!("building: {what}"));
-            cache::claim(&self.folder)?;
             builds.has_begun = true;
         }
         drop(builds);
@@ -94,9 +100,7 @@ impl Source {
             .filter(|(file, new)| file.bytes != *new)
             .map(|(file, new)| (&*file.path, new))
             .collect();
-        // Another command may be running the program, so it is replaced at once.
-        let (_lock, fresh) = (cache::lock(tree::parent(&program))?, program.with_file_name(".new"));
-        let _ = fs::remove_file(&fresh);
+        fs::create_dir_all(tree::parent(&program))?;
         let (project, cache) = (&self.project, tree::parent(&self.folder));
         let checksum = project.toolchain.build(&Build {
             project,
@@ -104,9 +108,8 @@ impl Source {
             cache,
             edited,
             in_place,
-            program: &fresh,
+            program: &program,
         })?;
-        fs::rename(fresh, &program)?;
         self.builds().done.insert(program.clone(), checksum);
         Ok(program)
     }

@@ -1,5 +1,6 @@
 //! The cache in which copies of the user's source are built.
 
+use std::sync::{Mutex, PoisonError};
 use std::fs;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
@@ -7,12 +8,18 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
 
+use super::tree::stem;
 use crate::listing;
 
 /// The name of a copy in the cache. Below it, each file has its whole path, so that `../lib` stays valid.
 pub(super) const COPY: &str = ".tree";
-/// How long unused programs and copies stay in the cache.
+/// Only Cargo's compiled dependencies outlive a command. They stay this long unused, and take this much in all.
 const MAX_AGE: Duration = Duration::from_secs(7 * 24 * 3600);
+const MAX_BYTES: u64 = 4 << 30;
+const LOCK: &str = ".lock";
+
+/// The folders of this process's builds, with their locks. `test` runs a program after its `Source` is gone.
+static CLAIMED: Mutex<Vec<(PathBuf, fs::File)>> = Mutex::new(Vec::new());
 
 /// Hashes `parts` with FNV-1a. Digests are stored, so the hash must be stable across Rust versions.
 pub(super) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> String {
@@ -23,28 +30,73 @@ pub(super) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> Stri
     format!("{hash:016x}")
 }
 
-/// Returns the cache's folder, and removes what has not been used for a week.
-pub(super) fn folder() -> anyhow::Result<PathBuf> {
+/// Returns a folder that this process alone builds in, until [`clean_up`]. Without other commands, it is always the
+/// same, since a path in a node's environment can change a simulated run.
+pub(super) fn claim() -> anyhow::Result<PathBuf> {
     let create = |folder: &Path| fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    let cache = location().filter(|folder| create(folder).is_ok());
-    let cache = cache.context(
+    let cache = location().filter(|folder| create(folder).is_ok()).context(
         "--source builds in ~/.cache, which cannot be written; name another folder in XDG_CACHE_HOME",
     )?;
-    for entry in listing::paths(&cache) {
-        let age =
-            entry.metadata().and_then(|entry| entry.modified()).ok().and_then(|used| used.elapsed().ok());
-        if age.is_some_and(|age| age > MAX_AGE) {
-            let _ = fs::remove_dir_all(entry);
+    // It keeps the cache out of backups, and out of a snapshot of a project that contains it.
+    fs::write(cache.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
+    let _turn = lock(&cache)?;
+    for number in 0.. {
+        let folder = cache.canonicalize()?.join(format!("{}{number:03}", prefix_of_builds()));
+        if remove_if_free(&folder) {
+            let lock = lock(&folder)?;
+            CLAIMED.lock().unwrap_or_else(PoisonError::into_inner).push((folder.clone(), lock));
+            return Ok(folder);
         }
     }
-    Ok(cache.canonicalize()?)
+    unreachable!("some number is free")
+}
+
+/// Machines may share a cache, but not its locks.
+fn prefix_of_builds() -> String {
+    format!("builds-{}-", digest([rustix::system::uname().nodename().to_bytes()]))
+}
+
+/// Removes `folder` unless a command is using it. Returns whether it is gone.
+fn remove_if_free(folder: &Path) -> bool {
+    let is_used = fs::File::open(folder.join(LOCK)).is_ok_and(|lock| lock.try_lock().is_err());
+    !is_used && (fs::remove_dir_all(folder).is_ok() || !folder.exists())
+}
+
+/// Removes the builds of this process and of killed ones, and then what exceeds the cache's limits, oldest first.
+pub fn clean_up() {
+    let claimed = std::mem::take(&mut *CLAIMED.lock().unwrap_or_else(PoisonError::into_inner));
+    let Some(cache) = location().filter(|_| !claimed.is_empty()) else { return };
+    let _turn = lock(&cache);
+    for (folder, _lock) in claimed {
+        let _ = fs::remove_dir_all(folder);
+    }
+    let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
+    let mut folders: Vec<PathBuf> = listing::paths(&cache).into_iter().filter(|path| path.is_dir()).collect();
+    folders.sort_by_cached_key(age);
+    let mut bytes = 0;
+    for folder in folders {
+        let name = stem(&folder);
+        // The newest stays, or a large project would always be compiled anew.
+        let is_over_limit = bytes > 0 && !name.starts_with("builds-") && bytes + size(&folder) > MAX_BYTES;
+        let is_due = name.starts_with(&prefix_of_builds()) || is_over_limit || age(&folder) > Some(MAX_AGE);
+        if !(is_due && remove_if_free(&folder)) {
+            bytes += size(&folder);
+        }
+    }
+}
+
+fn size(path: &Path) -> u64 {
+    match path.symlink_metadata() {
+        Ok(folder) if folder.is_dir() => listing::paths(path).iter().map(|entry| size(entry)).sum(),
+        other => other.map_or(0, |file| file.len()),
+    }
 }
 
 /// Creates a folder of the cache, marks it as used, and locks it against other threads and processes.
 pub(super) fn lock(folder: &Path) -> anyhow::Result<fs::File> {
     fs::create_dir_all(folder).with_context(|| format!("cannot make the folder {}", folder.display()))?;
     fs::File::open(folder)?.set_modified(SystemTime::now())?;
-    let lock = fs::File::create(folder.join(".lock"))?;
+    let lock = fs::File::create(folder.join(LOCK))?;
     // Some network file systems have no locks.
     let _ = lock.lock();
     Ok(lock)
@@ -53,23 +105,6 @@ pub(super) fn lock(folder: &Path) -> anyhow::Result<fs::File> {
 /// Returns where the absolute `path` is within the copy `tree`.
 pub(super) fn within(tree: &Path, path: &Path) -> PathBuf {
     tree.join(path.strip_prefix("/").unwrap_or(path))
-}
-
-/// Empties `folder`, so that no build sees what an earlier command has left, unless another command is using it. The
-/// folder counts as used until this process exits, since `test` runs the program after its `Source` is gone.
-pub(super) fn claim(folder: &Path) -> anyhow::Result<()> {
-    let _lock = lock(folder)?;
-    let users = fs::File::options().read(true).append(true).create(true).open(folder.join(".users"))?;
-    if users.try_lock().is_ok() {
-        listing::paths(folder)
-            .iter()
-            .filter(|build| build.is_dir())
-            .for_each(|build| drop(fs::remove_dir_all(build)));
-        users.unlock()?;
-    }
-    let _ = users.lock_shared();
-    std::mem::forget(users);
-    Ok(())
 }
 
 /// Replaces each path into a copy with the user's own.

@@ -8,6 +8,7 @@ use anyhow::{Context as _, bail};
 use bench_harness::results::Plots;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 
+use super::constant::Form;
 use super::builds::unreached;
 use super::constant::Constant;
 use super::tokens::{Kind, Token, tokens};
@@ -95,8 +96,8 @@ impl Found {
     /// Returns the error of a command that needs a timeout.
     pub fn refusal(&self) -> UsageError {
         UsageError::new(format!(
-            "{}. To batch its messages from outside, add --batcher. If it has a timer, name that with --vary FILE:LINE:ms",
-            self.notes.join("; ")
+            "{}\nTo batch its messages from outside, add --batcher. If it has a timer, name that with --vary FILE:LINE:ms",
+            self.notes.join("\n")
         ))
     }
 }
@@ -164,7 +165,7 @@ enum Trial<'a> {
 impl Source {
     /// Varies the constant that is the batch timeout, unless the node reads that from its environment, or has none.
     pub fn find_timeout(&mut self, conditions: &Conditions<'_>, effort: Effort) -> anyhow::Result<Found> {
-        let (found, varied) = match (effort, &self.candidates()[..]) {
+        let (mut found, varied) = match (effort, &self.candidates()[..]) {
             (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => {
                 (Found::batch_timer(Vec::new()), None)
             }
@@ -188,7 +189,22 @@ impl Source {
             }
         };
         self.varied.extend(varied);
+        if found.timer == Timer::None {
+            found.notes.extend(self.possible_timers());
+        }
         Ok(found)
+    }
+
+    /// Lists numbers whose unit is unknown, on lines that may start a timer.
+    fn possible_timers(&self) -> Option<String> {
+        const WORDS: [&str; 8] = ["sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay"];
+        let is_possible = |constant: &&Constant| {
+            matches!(constant.form, Form::Number { value, unit: None, .. } if value > 0.0)
+                && WORDS.iter().any(|word| self.code(constant, None).to_lowercase().contains(word))
+        };
+        let possible: Vec<&Constant> = self.constants.iter().filter(is_possible).take(6).collect();
+        let list = self.list(BATCH_TIMEOUT, &possible);
+        (!list.is_empty()).then(|| format!("if one of these numbers is its timer, add that flag, followed by :ms or :s{list}"))
     }
 
     fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {

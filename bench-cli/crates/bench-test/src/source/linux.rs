@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use super::Recipe;
 use super::project::{Project, Purpose};
-use super::toolchain::{Cargo, Go, Toolchain as _};
 use super::tree::parent;
 
 /// What a container needs to build or run a node.
@@ -32,27 +31,5 @@ impl Needs {
     }
 }
 
-/// How to build an executable again, for Linux.
-#[derive(Debug, PartialEq)]
-pub struct Rebuild {
-    pub command: String,
-    /// The program that it writes.
-    pub bin: PathBuf,
-    /// What the executable does not record and the user must check, in the imperative.
-    pub checks: Vec<String>,
-    /// Without a compiler in these, the command runs on the host.
-    pub needs: Needs,
-}
 
-impl Rebuild {
-    /// Inspects the `executable` at `path`. `output` is a free name for the new one. The command is for the folder `here`.
-    pub fn new(executable: &[u8], path: &Path, output: &Path, here: &Path) -> Option<Rebuild> {
-        [Go::rebuild, Cargo::rebuild].iter().find_map(|rebuild| rebuild(executable, path, output, here))
-    }
-}
 
-/// Returns `path` as the user would type it in the folder `here`.
-pub fn relative(path: &Path, here: &Path) -> PathBuf {
-    path.strip_prefix(here)
-        .map_or_else(|_| path.to_owned(), |rest| Path::new(".").join(rest).components().collect())
-}

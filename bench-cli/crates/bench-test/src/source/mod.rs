@@ -18,7 +18,7 @@ mod provenance;
 mod references;
 mod snapshot;
 mod tokens;
-mod toolchain;
+pub(crate) mod toolchain;
 mod tree;
 mod units;
 mod vary;
@@ -30,7 +30,9 @@ use std::sync::Mutex;
 
 use anyhow::Context as _;
 
+use self::project::Choice;
 use self::constant::Constant;
+pub use self::cache::clean_up;
 pub use self::experiment::{Aim, Conditions, Effort, Found, Timer};
 use self::project::Project;
 pub use self::project::Purpose;
@@ -151,10 +153,13 @@ impl Source {
         profile: Profile,
         is_quiet: bool,
     ) -> anyhow::Result<Source> {
-        let (project, chosen) = Project::open(recipe, purpose)?;
-        if let Some(chosen) = chosen.as_ref().filter(|_| !is_quiet) {
-            errln!("node: {} (chosen by its name; --source names another)", chosen.display());
+        let folder = cache::claim()?;
+        let (project, choice) = Project::open(recipe, purpose)?;
+        if let Some(Choice { path, has_rivals }) = choice.as_ref().filter(|_| !is_quiet) {
+            let why = if *has_rivals { " (chosen by its name; --source names another)" } else { "" };
+            errln!("node: {}{why}", path.display());
         }
+        let chosen = choice.filter(|choice| choice.has_rivals).map(|choice| choice.path);
         let file = |path: &PathBuf| {
             let bytes =
                 project.snapshot.bytes(path).with_context(|| format!("cannot read {}", path.display()))?;
@@ -162,16 +167,8 @@ impl Source {
         };
         let files: Vec<File> =
             project.code.iter().filter_map(|path| file(path).transpose()).collect::<anyhow::Result<_>>()?;
-        // Machines may share a cache, but not its locks.
-        let host = rustix::system::uname();
-        let identity = format!(
-            "{:?} {:?} {profile:?} {}",
-            host.nodename(),
-            project.toolchain,
-            project.snapshot.digest()
-        );
         Ok(Source {
-            folder: cache::folder()?.join(cache::digest([identity])),
+            folder,
             constants: constant::scan(&files),
             command: recipe.command.map(str::to_owned),
             varied: Vec::new(),

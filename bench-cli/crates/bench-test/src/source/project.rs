@@ -34,12 +34,19 @@ pub struct Purpose<'a> {
     pub workload: Option<WorkloadKind>,
 }
 
+/// The program that was found in a folder.
+pub(super) struct Choice {
+    /// The value of `--source` that names it.
+    pub path: PathBuf,
+    pub has_rivals: bool,
+}
+
 impl Project {
-    /// Opens the program of `recipe`. If `purpose` has chosen it among several, also returns its path for `--source`.
+    /// Opens the program of `recipe`. Also returns which that is, if `recipe` names only a folder above it.
     pub fn open(
         Recipe { path, command, bin }: Recipe<'_>,
         purpose: Purpose<'_>,
-    ) -> anyhow::Result<(Project, Option<PathBuf>)> {
+    ) -> anyhow::Result<(Project, Option<Choice>)> {
         let unknown = |error| {
             UsageError::new(format!(
                 "--source {}: {error}; name the node's folder or main file",
@@ -60,11 +67,18 @@ impl Project {
         }
         let all = programs(&found)?;
         let folder = shown(&found).display().to_string();
-        match purpose.narrowed(&all, &found)[..] {
+        let mut left = purpose.narrowed(&all, &found);
+        // The folder's own program wins if no other has a better name.
+        let is_of_folder = |program: &&PathBuf| **program == found || **program == found.join("src/main.rs");
+        if left.iter().any(is_of_folder) && !left.iter().any(|program| program.starts_with(found.join("src/bin"))) {
+            left.retain(is_of_folder);
+        }
+        match left[..] {
+            [only] if is_of_folder(&only) && !found.join("src/bin").exists() => Ok((Project::from_main(only)?, None)),
             [only] => {
                 let typed = if path.is_dir() { path } else { parent(path) }.join(relative(only, &found));
-                let chosen = (all.len() > 1).then(|| typed.strip_prefix(".").unwrap_or(&typed).to_owned());
-                Ok((Project::from_main(only)?, chosen))
+                let path = typed.strip_prefix(".").unwrap_or(&typed).to_owned();
+                Ok((Project::from_main(only)?, Some(Choice { path, has_rivals: all.len() > 1 })))
             }
             [] => bail!(UsageError::new(format!(
                 "{folder} has no script, and no program in Go or Rust. Build the node yourself, and to see what batching \
@@ -109,13 +123,8 @@ fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     };
     let mut programs = if tree::is_shared(folder) { among(&listing::paths(folder)) } else { Vec::new() };
     if programs.is_empty() {
-        programs = among(&tree::walk(folder)?);
-    }
-    // A program in the folder itself hides helper scripts, and programs in subfolders.
-    let is_compiled = |program: &PathBuf| program == folder || *program == folder.join("src/main.rs");
-    let has_siblings = programs.iter().any(|program| program.starts_with(folder.join("src/bin")));
-    if programs.iter().any(is_compiled) && !has_siblings {
-        programs.retain(is_compiled);
+        let (foreign, own): (Vec<_>, Vec<_>) = tree::walk(folder)?.into_iter().partition(|file| tree::is_foreign(parent(file), folder));
+        programs = Some(among(&own)).filter(|programs| !programs.is_empty()).unwrap_or_else(|| among(&foreign));
     }
     Ok(programs)
 }

@@ -19,6 +19,9 @@ use crate::options::value::Value;
 /// out, so that a sweep resumes after its patch is applied.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Provenance {
+    /// False in folders of releases that stored only the files which their scan had found.
+    #[serde(default)]
+    is_whole: bool,
     files: BTreeMap<String, String>,
 }
 
@@ -27,10 +30,12 @@ impl Provenance {
         digest(self.files.values())
     }
 
-    /// Lists the files that are new, gone or changed.
-    pub fn differences<'a>(&'a self, other: &'a Provenance) -> Vec<String> {
-        let all: BTreeSet<&String> = self.files.keys().chain(other.files.keys()).collect();
-        all.into_iter().filter(|file| self.files.get(*file) != other.files.get(*file)).cloned().collect()
+    /// Lists the files that are new, gone or changed `now`.
+    pub fn differences(&self, now: &Provenance) -> Vec<String> {
+        // Only Go compiles a new file that no other mentions.
+        let new = now.files.keys().filter(|file| self.is_whole || file.ends_with(".go"));
+        let files: BTreeSet<&String> = self.files.keys().chain(new).collect();
+        files.into_iter().filter(|file| self.files.get(*file) != now.files.get(*file)).cloned().collect()
     }
 }
 
@@ -39,7 +44,7 @@ fn blank(constant: &Constant) -> Edit {
 }
 
 impl Source {
-    /// Covers the code, the files that it names, its build files and the build command.
+    /// Covers all code in the snapshot, the files that the node names, its build files and the build command.
     pub fn provenance(&self) -> Provenance {
         // A patch may change the unit too, as from `from_secs` to `from_millis`.
         let neutral = |constant: &Constant| {
@@ -48,7 +53,8 @@ impl Source {
             edits.unwrap_or_else(|| vec![blank(constant)])
         };
         let edits: Vec<Edit> = self.varied.iter().flat_map(|varied| neutral(&varied.constant)).collect();
-        let (code, snapshot) = (&self.project.code, &self.project.snapshot);
+        let code: BTreeSet<&PathBuf> = self.project.code.iter().collect();
+        let snapshot = &self.project.snapshot;
         let named: BTreeSet<PathBuf> = code
             .iter()
             .filter(|file| !is_build_file(file))
@@ -60,7 +66,8 @@ impl Source {
                 .extension()
                 .is_some_and(|end| ["log", "out", "lock", "sum", "pid"].iter().any(|own| end == *own));
             let is_manifest = is_build_file(file) && code.iter().any(|own| own.starts_with(parent(file)));
-            self.project.toolchain.is_exact() || !is_output && (is_manifest || named.contains(file))
+            let is_code = Language::from_path(file).is_some() && !self.project.toolchain.is_output(file);
+            is_code || self.project.toolchain.is_exact() || !is_output && (is_manifest || named.contains(file))
         };
         let others = snapshot
             .entries
@@ -72,6 +79,7 @@ impl Source {
         let files =
             all.map(|(file, digest)| (relative(file, &self.project.folder).display().to_string(), digest));
         Provenance {
+            is_whole: true,
             files: files
                 .chain(self.command.iter().map(|command| ("--build".to_owned(), digest([command]))))
                 .collect(),

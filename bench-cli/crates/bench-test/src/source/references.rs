@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::tree;
 use super::tokens::{self, Kind, Language};
 use super::tree::{parent, surroundings};
 use crate::listing;
@@ -48,7 +49,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 /// Returns the entry at `name` in `folder`. Its last component may be a link.
 fn resolve(folder: &Path, name: &str) -> Option<PathBuf> {
     let path = folder.join(name.trim_start_matches('/'));
-    path.exists().then(|| Some(parent(&path).canonicalize().ok()?.join(path.file_name()?)))?
+    path.exists().then(|| tree::listed(&parent(&path).canonicalize().ok()?, path.file_name()?))?
 }
 
 /// Returns what a shell command or a build file in `folder` names.

@@ -12,7 +12,7 @@ use anyhow::ensure;
 use super::references::{self, MANIFESTS, is_build_file};
 use super::tokens::{Language, searchable};
 use super::tree::{self, MAX_FILES, parent};
-use super::{cache, shown};
+use super::shown;
 use crate::listing;
 use crate::options::usage::UsageError;
 
@@ -61,9 +61,6 @@ impl Snapshot {
         })
     }
 
-    pub fn digest(&self) -> String {
-        cache::digest(self.files().map(|(path, bytes)| format!("{path:?} {}", crc32fast::hash(bytes))))
-    }
 
     /// Adds a file, a folder with its content, or a link with its target. Leaves out what cannot be read.
     pub fn add(&mut self, path: &Path) -> anyhow::Result<()> {
@@ -137,7 +134,9 @@ impl Snapshot {
     pub fn add_content(&mut self, folder: &Path) -> anyhow::Result<()> {
         self.entries.insert(folder.to_owned(), Entry::Folder);
         for path in listing::paths(folder) {
-            if path.is_symlink() && !path.ends_with("node_modules") {
+            if is_link_of_tool(&path, &self.roots) {
+                self.entries.insert(path, Entry::Borrowed);
+            } else if path.is_symlink() && !path.ends_with("node_modules") {
                 // A link can lead anywhere. Unless something names it, only the code behind it is taken.
                 let Some(target) = self.add_link(&path).filter(|target| !tree::is_shared(target)) else {
                     continue;
@@ -196,9 +195,8 @@ impl Snapshot {
             for path in self.named_by(&file).into_iter().filter(|path| seen.insert(path.clone())) {
                 if !self.is_generated(&path, &file) {
                     self.add(&path)?;
-                    files.extend(
-                        self.files().map(|(own, _)| own).filter(|own| own.starts_with(&path)).cloned(),
-                    );
+                    let below = self.entries.range(path.clone()..).take_while(|(file, _)| file.starts_with(&path));
+                    files.extend(below.map(|(file, _)| file.clone()));
                 }
             }
         }
@@ -235,4 +233,12 @@ impl Snapshot {
 
 fn is_code(file: &Path) -> bool {
     Language::from_path(file).is_some() || is_build_file(file)
+}
+
+/// Nix, Bazel and others link their stores into a project, which may hold a whole copy of it.
+fn is_link_of_tool(path: &Path, roots: &BTreeSet<PathBuf>) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let below_root = |above: &&Path| !roots.iter().any(|root| root.starts_with(above));
+    let is_in_hidden_folder = path.ancestors().take_while(below_root).any(tree::is_hidden);
+    path.is_symlink() && path.is_dir() && (is_in_hidden_folder || name == "result" || name.starts_with("bazel-"))
 }

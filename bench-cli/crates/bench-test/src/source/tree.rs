@@ -1,5 +1,6 @@
 //! Lists the user's folders.
 
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -29,6 +30,25 @@ pub(super) fn surroundings(folder: &Path) -> impl Iterator<Item = &Path> {
 
 pub(super) fn parent(path: &Path) -> &Path {
     path.parent().unwrap_or(path)
+}
+
+/// Returns the entry of `folder` that `name` opens, spelled as the folder lists it. A Mac also opens `node.py` as
+/// `Node.py`, but Python would not import a copy of that name.
+pub(super) fn listed(folder: &Path, name: &OsStr) -> Option<PathBuf> {
+    let path = Some(folder.join(name)).filter(|path| path.symlink_metadata().is_ok())?;
+    let entries = listing::paths(folder);
+    if entries.contains(&path) {
+        return Some(path);
+    }
+    entries.into_iter().find(|entry| entry.file_name().is_some_and(|listed| listed.eq_ignore_ascii_case(name)))
+}
+
+/// Returns whether `path` lies, below `root`, in somebody else's code: a vendored library, Maelstrom's source, or
+/// another checkout.
+pub(super) fn is_foreign(path: &Path, root: &Path) -> bool {
+    path.ancestors().take_while(|above| *above != root && above.starts_with(root)).any(|folder| {
+        folder.ends_with("vendor") || [".git", "src/maelstrom/core.clj"].iter().any(|name| folder.join(name).exists())
+    })
 }
 
 /// Returns the text of a file, or none if it cannot be read.

@@ -38,6 +38,9 @@ pub(super) struct Program<'a> {
 const MAX_DEPTH: usize = 4;
 /// How many tokens after its declaration count as the body of a function.
 const BODY_TOKENS: usize = 300;
+/// These two keep the time linear in the size of the source. A commoner name is followed only near its definition.
+const MAX_CALL_TOKENS: usize = 1000;
+const MAX_USES: usize = 40;
 const CASTS: &str =
     "Duration int int32 int64 uint uint32 uint64 float float32 float64 Number parseInt Some from";
 /// Functions whose last argument is a default for their result.
@@ -72,7 +75,7 @@ impl<'a> Code<'a> {
     /// Returns the open bracket around `index`, and how many commas lie between them.
     fn enclosing(&self, index: usize) -> Option<(usize, usize)> {
         let (mut depth, mut commas) = (0, 0);
-        for at in (0..index).rev() {
+        for at in (index.saturating_sub(MAX_CALL_TOKENS)..index).rev() {
             match self.text(at) {
                 "(" | "[" | "{" if depth == 0 => return Some((at, commas)),
                 "(" | "[" | "{" => depth -= 1,
@@ -180,7 +183,8 @@ impl<'a> Code<'a> {
     /// Returns the unit of the clock that the line of `index` reads.
     fn clock(&self, index: usize) -> Option<f64> {
         let line = self.tokens[index].line;
-        self.tokens.iter().filter(|token| token.line == line).find_map(|token| {
+        let start = self.tokens.partition_point(|token| token.line < line);
+        self.tokens[start..].iter().take_while(|token| token.line == line).find_map(|token| {
             match (token.text, self.language) {
                 ("as_millis" | "Milliseconds" | "UnixMilli" | "currentTimeMillis", _)
                 | ("now", Language::JavaScript) => Some(1.0),
@@ -202,6 +206,17 @@ impl<'a> Program<'a> {
             }
         }
         Program { files, uses }
+    }
+
+    /// Returns the occurrences of `name` that are nearest to `place`.
+    fn uses_near(&self, name: &str, place: (usize, usize)) -> &[(usize, usize)] {
+        let uses = self.uses.get(name).map_or(&[][..], Vec::as_slice);
+        if uses.len() <= MAX_USES {
+            return uses;
+        }
+        let in_file = &uses[uses.partition_point(|used| used.0 < place.0)..uses.partition_point(|used| used.0 <= place.0)];
+        let start = in_file.partition_point(|used| *used < place).saturating_sub(MAX_USES / 2);
+        &in_file[start..in_file.len().min(start + MAX_USES)]
     }
 
     /// Returns the unit of the expression in `range`. `followed` has the names that led to it.
@@ -248,7 +263,7 @@ impl<'a> Program<'a> {
                 self.of_name(file, code.owner(range.start)?, followed)
             }
             Some((_, "unwrap_or", _)) => self.of_name(file, code.owner(range.start)?, followed),
-            Some((at, function, position)) => self.of_parameter(function, position, followed).or_else(|| {
+            Some((at, function, position)) => self.of_parameter((file, at), position, followed).or_else(|| {
                 let is_alone = before == "(" && after == ")";
                 let rescale = to_ms(at, "from_millis").filter(|_| function == "from_secs" && is_alone);
                 Some(Unit { ms: code.sink(function)?, rescale })
@@ -269,7 +284,7 @@ impl<'a> Program<'a> {
     /// Returns the unit on which all uses of the name at `index` agree, or else the one that the name states.
     fn of_name(&self, file: usize, index: usize, followed: &mut Vec<&'a str>) -> Option<Unit> {
         let name = self.files[file].text(index);
-        let others = self.uses[name].iter().copied().filter(|used| *used != (file, index));
+        let others = self.uses_near(name, (file, index)).iter().copied().filter(|used| *used != (file, index));
         let is_timeout =
             || (name == "timeout" && self.files[file].language == Language::Python).then_some(1e3);
         self.of_uses(name, others, followed)
@@ -302,11 +317,12 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the unit of a parameter of one of the program's own functions.
-    fn of_parameter(&self, function: &str, position: usize, followed: &mut Vec<&'a str>) -> Option<Unit> {
+    fn of_parameter(&self, call: (usize, usize), position: usize, followed: &mut Vec<&'a str>) -> Option<Unit> {
+        let function = self.files[call.0].text(call.1);
         let is_class =
-            self.uses[function].iter().any(|&(file, index)| self.files[file].before(index) == "class");
+            self.uses_near(function, call).iter().any(|&(file, index)| self.files[file].before(index) == "class");
         let names = if is_class { vec!["__init__", "constructor"] } else { vec![function] };
-        names.into_iter().filter_map(|name| self.uses.get(name)).flatten().find_map(|&(file, index)| {
+        names.into_iter().flat_map(|name| self.uses_near(name, call)).find_map(|&(file, index)| {
             let code = &self.files[file];
             let parameter = parameter(code, index, position)?;
             let name = code.text(parameter);
@@ -315,7 +331,7 @@ impl<'a> Program<'a> {
             let is_own = |&(other, at): &(usize, usize)| {
                 other == file && body.contains(&at) || self.files[other].before(at) == "."
             };
-            let unit = self.of_uses(name, self.uses[name].iter().copied().filter(is_own), followed);
+            let unit = self.of_uses(name, self.uses_near(name, (file, parameter)).iter().copied().filter(is_own), followed);
             // Other callers pass the old unit, so it cannot be rescaled.
             unit.map(|unit| unit.ms).or_else(|| stated_unit(name)).map(Unit::fixed)
         })

@@ -44,8 +44,42 @@ pub(super) fn write_patches<'a>(
 fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u8>> {
     let mut patch = Vec::new();
     for ChangedFile { path, old, new } in files {
-        patch.extend(format!("--- a/{0}\n+++ b/{0}\n", relative(path, base).display()).bytes());
+        patch.extend(header(&relative(path, base), &path_in_repository(base)).bytes());
         similar::TextDiff::from_lines(*old, &new[..]).unified_diff().to_writer(&mut patch)?;
     }
     Ok(patch)
+}
+
+/// Returns the path of `folder` from the top of its repository, which is empty if it has none.
+fn path_in_repository(folder: &Path) -> PathBuf {
+    let top = folder.ancestors().find(|above| above.join(".git").exists());
+    top.and_then(|top| folder.strip_prefix(top).ok()).map(Path::to_owned).unwrap_or_default()
+}
+
+/// Names `file`, which is relative to the folder `prefix` of a repository.
+///
+/// After a `diff --git` line, git takes a path from the top of the repository, but `patch -p1` from the current
+/// folder. So a subfolder gets that line only where git would otherwise take a part of the path for the subfolder.
+fn header(file: &Path, prefix: &Path) -> String {
+    let lines = |path: &Path| format!("--- a/{0}\n+++ b/{0}\n", path.display());
+    let is_misread = ["", "a", "b"].iter().any(|side| Path::new(side).join(file).starts_with(prefix));
+    if !is_misread {
+        return lines(file);
+    }
+    let path = prefix.join(file);
+    format!("diff --git a/{0} b/{0}\n{1}", path.display(), lines(&path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_leaves_git_nothing_to_guess() {
+        let first_line = |file: &str, prefix: &str| header(file.as_ref(), prefix.as_ref()).lines().next().map(str::to_owned);
+        assert_eq!(first_line("main.py", "").unwrap(), "diff --git a/main.py b/main.py");
+        assert_eq!(first_line("app/main.py", "app").unwrap(), "diff --git a/app/app/main.py b/app/app/main.py");
+        assert_eq!(first_line("main.py", "b").unwrap(), "diff --git a/b/main.py b/b/main.py");
+        assert_eq!(first_line("main.py", "app").unwrap(), "--- a/main.py");
+    }
 }

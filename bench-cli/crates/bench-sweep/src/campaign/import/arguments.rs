@@ -9,7 +9,7 @@ use bench_test::options::durations::{DefaultUnit, parse_duration};
 use crate::spec::{Node, RunSpec};
 
 /// Returns the name of the argument that is the batch timeout, and its value in each run. That is the only duration
-/// that all runs have, or else the only one that varies. Returns `None` if it would be a guess.
+/// that varies, or the only one at all if no other number varies. Returns `None` if it would be a guess.
 pub fn logged_timeouts(runs: &[&RunSpec]) -> Option<(String, Vec<Duration>)> {
     let all: Vec<_> = runs.iter().map(|run| Argument::all(&run.args)).collect();
     let shared = all.first()?.iter().filter_map(|Argument { name, .. }| {
@@ -17,7 +17,10 @@ pub fn logged_timeouts(runs: &[&RunSpec]) -> Option<(String, Vec<Duration>)> {
         Some((name.clone(), all.iter().map(value).collect::<Option<Vec<_>>>()?))
     });
     let mut shared: Vec<_> = shared.collect();
-    if shared.len() > 1 {
+    let is_everywhere = |argument: &Argument| all.iter().all(|others| others.contains(argument));
+    let has_varying_number =
+        all.iter().flatten().any(|argument| argument.value.contains(|c: char| c.is_ascii_digit()) && !is_everywhere(argument));
+    if shared.len() > 1 || has_varying_number {
         shared.retain(|(_, values)| values.iter().any(|value| *value != values[0]));
     }
     shared.pop().filter(|_| shared.is_empty())
@@ -136,12 +139,23 @@ impl Argument {
     fn timer(&self) -> Option<Duration> {
         let lower = self.name.to_lowercase();
         let has = |words: &[&str]| words.iter().any(|word| lower.contains(word));
-        let is_seconds =
-            has(&["sec"]) && !has(&["msec", "millisec"]) || lower.ends_with("-s") || lower.ends_with("_s");
+        // A word begins after a sign, or with a capital as in `flushMs`.
+        let after_sign = self.name.rsplit(['-', '_', '.']).next().unwrap_or_default();
+        let capital = after_sign.rfind(char::is_uppercase).filter(|_| after_sign.ends_with(char::is_lowercase));
+        let stated_unit = match &*after_sign[capital.unwrap_or(0)..].to_lowercase() {
+            "ns" | "nanos" | "nanoseconds" => Some("ns"),
+            "us" | "usec" | "micros" | "microseconds" => Some("us"),
+            "ms" | "msec" | "millis" | "milliseconds" => Some("ms"),
+            "s" | "sec" | "secs" | "seconds" if lower.len() > "-s".len() => Some("s"),
+            _ => None,
+        };
         let is_named = has(&["timeout", "batch", "interval", "delay", "period", "flush", "tick"]);
-        let is_timer = (is_named || self.value.ends_with('s')) && !has(&["size", "count", "retry", "rpc"]);
-        let unit = if is_seconds { DefaultUnit::Seconds } else { DefaultUnit::Milliseconds };
-        parse_duration(&self.value, unit).ok().filter(|_| is_timer)
+        let is_timer = is_named || stated_unit.is_some() || self.value.ends_with('s');
+        if !is_timer || has(&["size", "count", "retry", "rpc"]) {
+            return None;
+        }
+        let unit = stated_unit.filter(|_| !self.value.ends_with('s')).unwrap_or_default();
+        parse_duration(&format!("{}{unit}", self.value), DefaultUnit::Milliseconds).ok()
     }
 }
 

@@ -5,6 +5,7 @@ use std::fs;
 use std::hash::Hasher as _;
 use std::path::Path;
 
+use bench_test::source::Provenance;
 use anyhow::{Context as _, bail};
 use bench_test::source::Source;
 use serde::{Deserialize, Serialize};
@@ -87,9 +88,12 @@ impl Origin {
         replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
     }
 
-    /// Returns whether the runs have measured `source`.
-    pub(crate) fn is_of(&self, source: &Source) -> bool {
-        self.node.as_ref().is_some_and(|digest| source.has_digest(digest))
+    /// Returns whether the runs in `folder`, whose origin this is, have measured `source`.
+    pub(crate) fn is_of(&self, source: &Source, folder: &Path) -> bool {
+        match read_toml::<Provenance>(&folder.join(super::folder::SOURCE_FILE)) {
+            Ok(Some(stored)) => stored.differences(&source.provenance()).is_empty(),
+            _ => self.node.as_ref().is_some_and(|digest| source.has_digest(digest)),
+        }
     }
 
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.

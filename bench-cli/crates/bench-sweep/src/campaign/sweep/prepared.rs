@@ -265,14 +265,14 @@ fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -
     if let Some(own) = own {
         let names = changed.as_ref().map(|files| format!(" ({})", first_names(files, 3))).unwrap_or_default();
         ensure!(
-            changed.map_or_else(|| own.is_of(source), |files| files.is_empty()),
+            own.is_of(source, &options.directory),
             "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nGive another \
              --out or --name to keep what is there, or --force to start over"
         );
         return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
     }
     let sibling =
-        siblings(options).find_map(|other| Origin::read(&other).ok()?).filter(|other| other.is_of(source));
+        siblings(options).find_map(|other| Origin::read(&other).ok()?.filter(|origin| origin.is_of(source, &other)));
     Ok(Origin::of_digest(sibling.and_then(|other| other.node).unwrap_or_else(|| now.digest())))
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use super::values::is_verdict_of_failure;
 use super::MAX_LISTED;
 use super::grid::Row;
 use super::heading::{Heading, Role};
@@ -27,7 +28,8 @@ impl Column {
             Role::MsgsPerOp => "msgs/op".to_owned(),
             Role::BytesPerOp => "bytes/op".to_owned(),
             Role::Latency(quantile) => format!("{} latency{unit}", quantile.label()),
-            Role::Verdict => "verdict".to_owned(),
+            Role::Verdict | Role::Remark => "verdict".to_owned(),
+            Role::Losses => "lost values".to_owned(),
             Role::Aside | Role::Other => "a parameter".to_owned(),
         }
     }
@@ -98,6 +100,12 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         let constant = all.iter_mut().filter(|column| column.is_timer() && !column.varies(rows));
         constant.for_each(|column| column.role = Role::Aside);
     }
+    // Whatever its heading, a column that calls a run invalid is a verdict.
+    for column in all.iter_mut().filter(|column| matches!(column.role, Role::Aside | Role::Other)) {
+        if rows.iter().any(|row| is_verdict_of_failure(row.cell(column.index))) && !column.heading.has("3d 3e") {
+            column.role = Role::Remark;
+        }
+    }
     let first_metric = all.iter().position(|column| column.role.is_metric());
     let has_axis = all.iter().any(|column| column.is_timer() || column.can_be_axis(rows));
     for column in &mut all[..first_metric.unwrap_or(0)] {
@@ -134,6 +142,7 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
     for column in &used {
         let is_rival = |other: &&Column| {
             other.role == column.role
+                && !column.role.is_outcome()
                 && (column.role != Role::Other || other.heading.name() == column.heading.name())
         };
         let rivals: Vec<&Column> = used.iter().filter(is_rival).collect();

@@ -11,6 +11,10 @@ pub(super) enum Role {
     Latency(Quantile),
     /// Whether the run passed.
     Verdict,
+    /// Any text, which for some run says that it failed.
+    Remark,
+    /// How many values or operations went wrong.
+    Losses,
     /// Neither a parameter nor a metric that is plotted: a run's number, a remark, another measurement.
     Aside,
     /// Possibly a parameter.
@@ -18,6 +22,10 @@ pub(super) enum Role {
 }
 
 impl Role {
+    pub(super) fn is_outcome(self) -> bool {
+        matches!(self, Role::Verdict | Role::Remark | Role::Losses)
+    }
+
     pub(super) fn is_metric(self) -> bool {
         matches!(self, Role::MsgsPerOp | Role::BytesPerOp | Role::Latency(_))
     }
@@ -125,7 +133,7 @@ impl Heading {
         const TIMERS: &str =
             "timeout timeouts batchtimeout interval delay period window tick timer wait linger";
         const ASIDES: &str = "run runs rep repetition repeat trial attempt seed id no index unnamed date time started \
-                              note notes comment comments remark remarks operations count lost mean avg average min \
+                              note notes comment comments remark remarks operations count mean avg average min \
                               minimum p0 p90 p99.9 stddev std sd stable 3d 3e pass passes passed result latency latencies bytes kb kib";
         let is_spread = self.has("stddev stdev std sd error ci limit target");
         let is_ratio = self.has(MESSAGES) && self.has("op ops operation operations request req");
@@ -147,7 +155,9 @@ impl Heading {
         match () {
             () if self.has("network net link retry rpc size") || self.name() == "node_count" => Role::Other,
             () if is_timer => Role::BatchTimeout,
-            () if self.has("status valid ok correct") && self.words.len() == 1 => Role::Verdict,
+            () if self.has("lost missing") => Role::Losses,
+            () if self.has("status valid validity verdict ok correct") && self.words.len() == 1 => Role::Verdict,
+            () if self.has("valid validity verdict") => Role::Verdict,
             () if self.words.is_empty() || self.has(MESSAGES) => Role::Aside,
             () if self.has(ASIDES) && !self.has("node nodes peer peers hub neighbor neighbour") => {
                 Role::Aside

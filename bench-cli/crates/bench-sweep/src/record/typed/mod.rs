@@ -1,7 +1,7 @@
 //! Reads a table of results that a person typed: CSV, tab-separated, aligned with spaces, or Markdown.
 //!
 //! ```text
-//! text ─► grid ─► tables ─► columns (by their heading) ─► values (by number) ─► records
+//! text ─► without what is withdrawn ─► grid ─► tables ─► columns (by their heading) ─► values (by number) ─► records
 //! ```
 //!
 //! The records have no settings, engine or verdict. What cannot be read with certainty is refused.
@@ -14,6 +14,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod values;
+mod withdrawn;
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -63,10 +64,12 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
 
 /// Like [`read`], for the `text` of a file with this `name`.
 pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
-    let (tables, main) = tables::find(text).context(
+    let (text, withdrawn) = withdrawn::remove(text);
+    let (tables, main) = tables::find(&text).context(
         "no header line found above a row of numbers; begin with a line such as: timeout (ms),msgs/op,median,max",
     )?;
     let mut reader = Reader::new(&tables, &tables[main]);
+    reader.left_out.extend(withdrawn);
     let Chosen { used, unused, axis } =
         columns::choose(reader.columns.clone(), &reader.rows, &mut reader.problems);
     let values = values::read(&used, &reader.rows, &mut reader.problems);
@@ -278,9 +281,7 @@ fn record<'a>(
     let (mut measured, mut failure) = (super::columns::blank().measured, None);
     for (Column { index, heading, role }, value) in cells {
         let (cell, duration) = (row.cell(*index), value.as_ref().and_then(Value::as_duration));
-        let is_no =
-            *role == Role::Verdict && (Heading::new(cell).has("false no 0") || cell.contains(['❌', '✗']));
-        if is_no || (role.is_metric() || *role == Role::Verdict) && is_failure(cell) {
+        if values::rules_out(*role, cell) {
             failure = Some(format!("the table says {cell:?} under {:?}", heading.text));
         }
         match (role, value) {
@@ -300,7 +301,7 @@ fn record<'a>(
                     Quantile::Max => &mut stable.max,
                 } = duration.unwrap_or(Duration::MISSING);
             }
-            (Role::Verdict | Role::Aside, _) | (_, None) => {}
+            (Role::Verdict | Role::Remark | Role::Losses | Role::Aside, _) | (_, None) => {}
         }
     }
     if failure.is_none() && metrics.msgs_per_op.is_none() && metrics.stable.is_none() {

@@ -313,3 +313,21 @@ proptest! {
         prop_assert_eq!(series.len(), designs.len(), "{}", text);
     }
 }
+
+#[test]
+fn only_a_row_that_is_known_to_be_good_passes() {
+    let cases = [
+        (":valid?", "true", ":unknown"),
+        ("valid", "Y", "N"),
+        ("status", "✅", ""),
+        ("correct", "3/3", "2/3"),
+        ("result", "ok", "invalid"),
+        ("notes", "nothing lost", "lost 3 values"),
+        ("lost-count", "0", "41"),
+    ];
+    for (heading, good, bad) in cases {
+        let text = format!("timeout,msgs/op,{heading}\n100,12,{good}\n800,3,{bad}\n");
+        let records = super::parse(&text, "table.csv".as_ref()).unwrap().records;
+        assert_eq!([records[0].is_ok(), records[1].is_ok()], [true, false], "{text}");
+    }
+}

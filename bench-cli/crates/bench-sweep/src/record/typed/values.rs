@@ -19,6 +19,32 @@ pub(super) fn is_failure(cell: &str) -> bool {
     Heading::new(cell).has("fail failed failure crash crashed error invalid timeout timed lost")
 }
 
+/// Returns whether any cell, even a remark, says that the run was not correct.
+pub(super) fn is_verdict_of_failure(cell: &str) -> bool {
+    let words = Heading::new(cell);
+    words.has("invalid unknown failed fail crashed crash lost loses") && !words.has("no not none nothing never 0 without")
+}
+
+/// Returns whether a `cell` of a column with this `role` keeps its row from passing. Only a known word of success is
+/// a good verdict.
+pub(super) fn rules_out(role: Role, cell: &str) -> bool {
+    const SUCCESS: &str = "true yes y ok okay valid pass passed passes success successful good correct 1 t wahr ja";
+    match role {
+        Role::Verdict => {
+            let word = Heading::new(cell).name();
+            let is_ticked = word.is_empty() && cell.contains(['✅', '✓', '✔']);
+            let is_all = cell.split_once('/').is_some_and(|(ok, runs)| ok.trim() == runs.trim() && ok.trim() != "0");
+            !is_ticked && !is_all && !SUCCESS.split(' ').any(|known| known == word) && !cell.contains("looks good")
+        }
+        Role::Remark => is_verdict_of_failure(cell),
+        Role::Losses => {
+            let is_zero = Quantity::parse(cell).is_some_and(|count| count.value(count.decimal_mark().unwrap_or('.')) == Some(0.0));
+            !is_zero && !is_missing(cell) && !Heading::new(cell).has("no none false") && !["()", "[]"].contains(&cell)
+        }
+        role => role.is_metric() && is_failure(cell),
+    }
+}
+
 /// Returns for each of `rows` its value in each of `columns`. Adds to `problems` what cannot be trusted.
 pub(super) fn read(columns: &[Column], rows: &[Row], problems: &mut Vec<String>) -> Vec<Vec<Option<Value>>> {
     let cells = rows.iter().flat_map(|row| columns.iter().map(|column| row.cell(column.index)));
@@ -46,7 +72,7 @@ fn of_column(
 ) -> Vec<Option<Value>> {
     let Column { index, heading: Heading { text: title, unit, .. }, role } = column;
     let cells = || rows.iter().map(|row| row.cell(*index));
-    if *role == Role::Verdict || *role == Role::Other && !column.is_numeric(rows) {
+    if role.is_outcome() || *role == Role::Other && !column.is_numeric(rows) {
         return cells().map(|cell| (!cell.is_empty()).then(|| Value::word(cell))).collect();
     }
     let quantities: Vec<Option<Quantity>> = cells().map(Quantity::parse).collect();

@@ -1,5 +1,6 @@
 //! The user's own `--build` runs in a copy of the whole current folder, since it may read or write anything there.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -7,6 +8,7 @@ use std::process::Command;
 
 use anyhow::{anyhow, ensure};
 
+use super::cargo;
 use super::{Build, Toolchain, output};
 use crate::options::usage::UsageError;
 use crate::source::cache::within;
@@ -25,6 +27,8 @@ const OUTPUT_FOLDERS: [&str; 3] = ["dist", "build", "out"];
 pub(in crate::source) struct UserCommand {
     /// The folder in which the command runs.
     root: PathBuf,
+    /// The folder of `--source`.
+    folder: PathBuf,
     command: Option<String>,
     bin: PathBuf,
 }
@@ -72,19 +76,13 @@ impl UserCommand {
             }
             _ => snapshot.add(&bin)?,
         }
-        let is_output = |file: &Path| {
-            let mut folders = bin.ancestors().take_while(|above| !folder.starts_with(above));
-            command.is_some()
-                && (file == bin
-                    || folders.any(|above| {
-                        file.starts_with(above) && OUTPUT_FOLDERS.iter().any(|name| above.ends_with(name))
-                    }))
-        };
+        let this = UserCommand { root: root.clone(), folder: folder.clone(), command: command.map(str::to_owned), bin: bin.clone() };
+        let is_vendored = |file: &Path| file.strip_prefix(&folder).is_ok_and(|below| below.iter().any(|name| name == "vendor"));
         let is_code = |file: &&PathBuf| {
             let is_in_reach = file
                 .strip_prefix(&folder)
                 .map_or(!file.starts_with(&root), |below| !below.ancestors().any(tree::is_hidden));
-            is_in_reach && Language::from_path(file).is_some() && !is_output(file)
+            is_in_reach && Language::from_path(file).is_some() && !this.is_output(file) && !is_vendored(file)
         };
         let code = snapshot.files().map(|(file, _)| file).filter(is_code).cloned().collect();
         let name = stem(&bin);
@@ -93,7 +91,7 @@ impl UserCommand {
             folder,
             code,
             snapshot,
-            toolchain: Box::new(UserCommand { root, command: command.map(str::to_owned), bin }),
+            toolchain: Box::new(this),
         })
     }
 
@@ -126,10 +124,9 @@ impl Toolchain for UserCommand {
         snapshot.write(&copy, &build.edited, Times::Kept)?;
         if let Some(command) = &self.command {
             let script = format!("{{ {}\n}} >&2", snapshot.relocated(command, &copy));
-            let outcome = output(
-                Command::new("sh").args(["-c", &script]).current_dir(&root).env("PWD", &root),
-                Some(&copy),
-            );
+            let mut shell = Command::new("sh");
+            shell.args(["-c", &script]).current_dir(&root).env("PWD", &root);
+            let outcome = output(shell.envs(cargo::folders_within(&copy, &root)), Some(&copy));
             outcome.map_err(|error| anyhow!("{error:#}\n{}", self.differences(snapshot)))?;
         }
         ensure!(built.is_file(), "--bin {} does not exist after the build", shown(&self.bin).display());
@@ -139,14 +136,18 @@ impl Toolchain for UserCommand {
         }
         symlink(&built, build.program)?;
         let mut checksum = crc32fast::Hasher::new();
-        let is_product = |file: &PathBuf| {
-            !build.project.code.iter().any(|code| within(&copy, code) == *file)
-                && !references::is_build_file(file)
-        };
+        let code: BTreeSet<PathBuf> = build.project.code.iter().map(|file| within(&copy, file)).collect();
+        let is_product = |file: &PathBuf| !code.contains(file) && !references::is_build_file(file);
         for product in tree::walk(&root).unwrap_or_default().into_iter().filter(is_product).chain([built]) {
             checksum.update(&fs::read(product).unwrap_or_default());
         }
         Ok(Some(checksum.finalize()))
+    }
+
+    fn is_output(&self, file: &Path) -> bool {
+        let is_output_folder = |folder: &Path| OUTPUT_FOLDERS.iter().any(|name| folder.ends_with(name));
+        let mut folders = self.bin.ancestors().take_while(|above| !self.folder.starts_with(above));
+        self.command.is_some() && (file == self.bin || folders.any(|above| file.starts_with(above) && is_output_folder(above)))
     }
 
     fn activity(&self) -> Option<String> {

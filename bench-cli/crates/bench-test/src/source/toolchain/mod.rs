@@ -1,8 +1,8 @@
 //! What each language needs. A build never writes to the user's folders.
 
-mod cargo;
+pub(crate) mod cargo;
 mod command;
-mod go;
+pub(crate) mod go;
 mod script;
 
 use std::fmt::Debug;
@@ -19,7 +19,7 @@ pub(super) use self::command::UserCommand;
 pub(super) use self::go::Go;
 pub(super) use self::script::Script;
 use super::copy::Edited;
-use super::linux::{Needs, Rebuild};
+use super::linux::Needs;
 use super::project::Project;
 use super::{Profile, cache};
 use crate::options::shell;
@@ -32,14 +32,6 @@ pub(super) trait Toolchain: Debug + Send + Sync {
         Self: Sized,
     {
         Vec::new()
-    }
-
-    /// Recognises an executable of this toolchain; see [`Rebuild::new`].
-    fn rebuild(_executable: &[u8], _path: &Path, _output: &Path, _here: &Path) -> Option<Rebuild>
-    where
-        Self: Sized,
-    {
-        None
     }
 
     /// Writes `build.program`. Returns a checksum of what was compiled, if anything was.
@@ -55,6 +47,11 @@ pub(super) trait Toolchain: Debug + Send + Sync {
 
     /// Returns whether the snapshot has only what the program is built from.
     fn is_exact(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the user's own build writes `file`, which is therefore no source.
+    fn is_output(&self, _file: &Path) -> bool {
         false
     }
 

@@ -1,14 +1,18 @@
-//! A script runs from a copy of its modules and of what they name. The rest of its folders is linked.
+//! A script runs from a copy of all modules that it can reach, and of what they name. The rest of its folders is linked.
 
 mod imports;
+mod installed;
 mod start;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
+use self::imports::Modules;
+use self::installed::Installed;
 use super::{Build, Toolchain};
+use crate::source::units::{self, is_among};
 use crate::listing;
 use crate::options::shell;
 use crate::source::cache::within;
@@ -29,6 +33,8 @@ pub(in crate::source) struct Script {
     as_module: Option<Vec<String>>,
     /// The folders in which modules are looked for.
     search_path: Vec<PathBuf>,
+    /// Python's own search path, if it has packages that are installed for editing. These must lead into the copy.
+    installed: Installed,
 }
 
 fn language(file: &Path) -> Option<Language> {
@@ -73,84 +79,73 @@ impl Script {
         let interpreter = start::interpreter(script, language)?;
         let (base, as_module) =
             if language == Language::Python { start::as_module(script)?.unzip() } else { (None, None) };
-        let folder = parent(script).to_owned();
-        let root = surroundings(&folder).find(|above| is_root(above)).unwrap_or(&folder).to_owned();
         let variable = std::env::var_os(path_variable(language)).unwrap_or_default();
-        let mut search_path: Vec<PathBuf> =
-            std::env::split_paths(&variable).filter_map(|path| path.canonicalize().ok()).collect();
-        search_path.extend(base);
-        if language == Language::Python {
-            // A package that is installed for editing would be imported from the user's folder.
-            search_path.extend([root.clone(), root.join("src")]);
-        }
-        let this = Script { script: script.to_owned(), language, interpreter, as_module, search_path };
+        let search_path = std::env::split_paths(&variable).filter_map(|path| path.canonicalize().ok()).chain(base).collect();
+        let installed = Installed::ask(&interpreter[0]);
+        let this = Script { script: script.to_owned(), language, interpreter, as_module, search_path, installed };
 
-        let (mut snapshot, mut code) = (Snapshot::default(), Vec::new());
+        let folder = parent(script).to_owned();
+        let root = surroundings(&folder).filter(|above| is_root(above)).last().unwrap_or(&folder).to_owned();
+        let (imported, reachable) = this.modules(&root);
+        let mut snapshot = Snapshot::default();
         snapshot.add_manifests(&folder)?;
-        for module in this.imported(&root) {
-            snapshot.add(&module)?;
-            code.extend(module.canonicalize().ok().filter(|file| !code.contains(file)));
-        }
-        // A module that is loaded by a computed name would, through a link, import the user's unedited files.
+        imported.iter().chain(reachable.files()).try_for_each(|module| snapshot.add(module))?;
+        let mut code: Vec<PathBuf> = imported.iter().filter_map(|module| module.canonicalize().ok()).collect();
+        code.sort();
+        code.dedup();
         let folders: BTreeSet<&Path> = code.iter().map(|file| parent(file)).collect();
-        for file in folders.iter().filter(|own| !tree::is_shared(own)).flat_map(|own| listing::paths(own)) {
-            if Language::from_path(&file) == Some(language) || file.ends_with("package.json") {
-                snapshot.add(&file)?;
-            }
+        for beside in folders.iter().flat_map(|folder| ["node_modules", "package.json"].map(|name| folder.join(name))) {
+            snapshot.add(&beside)?;
         }
-        folders.iter().try_for_each(|own| snapshot.add(&own.join("node_modules")))?;
         snapshot.add_named(code.clone())?;
-        let outermost = surroundings(&folder).filter(|above| is_root(above)).last().unwrap_or(&folder);
-        for own in folders.into_iter().chain([outermost]) {
+        for own in folders.into_iter().chain([&*root]) {
             snapshot.borrow_rest(own);
             snapshot.roots.insert(own.to_owned());
         }
-        let name = if ["main", "__main__", "__init__", "index"].contains(&&*stem(script)) {
-            stem(&folder)
-        } else {
-            stem(script)
-        };
+        let is_main = ["main", "__main__", "__init__", "index"].contains(&&*stem(script));
+        let name = stem(if is_main { &folder } else { script });
         Ok(Project { name, folder, toolchain: Box::new(this), code, snapshot })
     }
 
-    /// Lists the script and the user's own modules that it imports, from below `root` or from where its code points.
-    fn imported(&self, root: &Path) -> Vec<PathBuf> {
-        let (mut known, mut searched) = (modules(root, self.language), BTreeSet::new());
-        imports::closure(&self.script, |file| {
-            let (text, words) = (read(file), imports::words(file));
+    /// Lists the script with the modules that it seems to import, and then all that it can reach: those below `root`,
+    /// on its search path, and where its code points.
+    fn modules(&self, root: &Path) -> (Vec<PathBuf>, Modules) {
+        let mut reachable = Modules::new(modules(root, self.language));
+        let mut searched = BTreeSet::new();
+        let imported = imports::closure(&self.script, |file| {
+            let text = read(file);
+            let words = imports::words(file);
             let named = references::in_code(file, &searchable(text.as_bytes()), self.language);
-            let above = surroundings(parent(file)).filter(|_| text.contains("sys.path")).map(Path::to_owned);
-            let absolute = text
-                .lines()
-                .filter(|line| line.contains("sys.path"))
-                .flat_map(|line| line.split(['"', '\'']));
-            let bases = self
-                .search_path
-                .iter()
-                .cloned()
-                .chain(above)
-                .chain(absolute.filter(|path| path.starts_with('/')).map(PathBuf::from));
-            let by_name = bases.flat_map(|base| {
-                words
-                    .iter()
-                    .flat_map(move |word| ["", ".py", ".js"].map(|end| base.join(format!("{word}{end}"))))
-            });
-            for place in
-                by_name.chain(named.clone()).filter(|place| place.exists() && searched.insert(place.clone()))
-            {
-                known.extend(modules(&place, self.language).into_iter().filter(|module| {
-                    !module.iter().any(|part| part == "site-packages" || part == "node_modules")
-                }));
+            let bases = self.search_path.iter().chain(&self.installed.editable).cloned().chain(added_paths(file, &text));
+            let by_name = bases.flat_map(|base| listing::paths(&base)).filter(|path| words.contains(&stem(path)));
+            let places = by_name.chain(named.clone()).chain([parent(file).to_owned()]);
+            let workspace = workspace_modules(file, &words, self.language);
+            for place in places.filter(|place| !is_installed(place) && searched.insert(place.clone())) {
+                reachable.extend(modules(&place, self.language).into_iter().filter(|module| !is_installed(module)));
             }
             // A path says which of two modules with one name is meant.
-            let exact: Vec<PathBuf> = named.into_iter().filter(|path| known.contains(path)).collect();
-            let mut imported = imports::direct(file, &known);
-            imported.retain(|module| {
-                exact.iter().all(|path| path == module || path.file_name() != module.file_name())
-            });
-            [imported, exact, workspace_modules(file, &words, self.language)].concat()
-        })
+            let exact: Vec<PathBuf> =
+                named.into_iter().filter(|path| Language::from_path(path) == Some(self.language) && !is_installed(path)).collect();
+            let mut imported = reachable.imported_by(file);
+            imported.retain(|module| exact.iter().all(|path| path == module || path.file_name() != module.file_name()));
+            [imported, exact, workspace].concat()
+        });
+        (imported, reachable)
     }
+}
+
+fn is_installed(path: &Path) -> bool {
+    path.iter().any(|part| part == "site-packages" || part == "node_modules")
+}
+
+/// Lists the folders that `file`, with this `text`, may add to Python's search path.
+fn added_paths(file: &Path, text: &str) -> Vec<PathBuf> {
+    if !text.contains("sys.path") {
+        return Vec::new();
+    }
+    let pieces = text.lines().filter(|line| line.contains("sys.path")).flat_map(|line| line.split(['"', '\'']));
+    let absolute = pieces.filter(|path| path.starts_with('/')).map(PathBuf::from);
+    surroundings(parent(file)).map(Path::to_owned).chain(absolute).collect()
 }
 
 /// Lists the modules of the imported packages that npm has linked from the user's workspace.
@@ -167,20 +162,23 @@ fn workspace_modules(file: &Path, words: &BTreeSet<String>, language: Language) 
 impl Toolchain for Script {
     /// Lists the scripts that no other imports, and that handle Maelstrom's messages, themselves or by a module.
     fn programs(_: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
-        let is_script =
-            |file: &&PathBuf| language(file).is_some_and(Language::is_script) && !stem(file).contains("test");
-        let all: Vec<PathBuf> = files.iter().filter(is_script).cloned().collect();
+        let is_test = |file: &Path| units::words(&stem(file).replace(['-', '.'], "_")).iter().any(|word| is_among("test tests conftest", word));
+        let is_script = |file: &&PathBuf| language(file).is_some_and(Language::is_script) && !is_test(file);
+        let scripts: Vec<&PathBuf> = files.iter().filter(is_script).collect();
+        let modules = Modules::new(scripts.iter().copied().cloned());
+        let imports: HashMap<&Path, Vec<PathBuf>> = scripts.iter().map(|file| (file.as_path(), modules.imported_by(file))).collect();
         let manifests = files.iter().filter(|file| file.ends_with("pyproject.toml"));
         let entries: Vec<PathBuf> =
             manifests.flat_map(|file| start::entry_points(parent(file))).map(|entry| entry.file).collect();
-        let mains = || all.iter().filter(|file| !file.ends_with("__init__.py") || entries.contains(file));
-        let reached = |file: &Path| imports::closure(file, |file| imports::direct(file, &all));
+        let mains = || scripts.iter().copied().filter(|file| !file.ends_with("__init__.py") || entries.contains(file));
+        let reached = |file: &Path| imports::closure(file, |file| imports[file].clone());
         let imported: BTreeSet<PathBuf> = mains().flat_map(|file| reached(file).split_off(1)).collect();
-        let is_node = |file: &PathBuf| {
+        let speaks = |file: &&PathBuf| {
             let text = read(file);
             ["init_ok", "msg_id", "import maelstrom", "from maelstrom"].iter().any(|word| text.contains(word))
         };
-        let nodes = || mains().filter(|file| reached(file).iter().any(is_node));
+        let speakers: BTreeSet<&PathBuf> = scripts.iter().copied().filter(speaks).collect();
+        let nodes = || mains().filter(|file| reached(file).iter().any(|module| speakers.contains(module)));
         let mut programs: Vec<PathBuf> = nodes().filter(|file| !imported.contains(*file)).cloned().collect();
         if programs.is_empty() {
             // In a package, `__init__.py` may import them all.
@@ -204,16 +202,19 @@ impl Toolchain for Script {
         for folder in &self.search_path {
             search(&within(&copy, folder));
         }
+        let path_of_python = self.installed.search_path(&copy);
         if !build.in_place {
             build.project.snapshot.write(&copy, &build.edited, Times::Kept)?;
             // --node-env may set the variable too.
             prelude +=
                 &format!("IFS=:; for folder in ${name}; do own=$own{}$folder:; done\n", shell::path(&copy));
         }
-        let prelude = format!("own=\n{prelude}own=$own${name}; export {name}=\"${{own%:}}\"\n");
+        let prelude = format!(
+            "own=\n{prelude}own=$own${{{name}:+${name}:}}{path_of_python}; export {name}=\"${{own%:}}\"\n"
+        );
         let arguments =
             self.as_module.clone().unwrap_or_else(|| vec![within(&copy, &self.script).display().to_string()]);
-        build.write_launcher(&prelude, &[self.interpreter.clone(), arguments].concat()).map(|()| None)
+        build.write_launcher(&prelude, &[start::prepared(&self.interpreter, &self.script)?, arguments].concat()).map(|()| None)
     }
 
     fn activity(&self) -> Option<String> {
@@ -233,8 +234,7 @@ impl Toolchain for Script {
             project.folder.ancestors().take(4).find(|above| is_root(above)).unwrap_or(&project.folder),
         )?;
         inputs.retain(|file| file.metadata().is_ok_and(|file| file.len() < 1 << 20));
-        let modules: Vec<PathBuf> =
-            inputs.iter().filter(|file| Language::from_path(file) == Some(self.language)).cloned().collect();
-        Ok([imports::closure(&self.script, |file| imports::direct(file, &modules)), inputs])
+        let modules = Modules::new(inputs.iter().filter(|file| Language::from_path(file) == Some(self.language)).cloned());
+        Ok([imports::closure(&self.script, |file| modules.imported_by(file)), inputs])
     }
 }

@@ -1,9 +1,12 @@
 //! How the author of a script starts it: by its `#!` line, as a module of a package, or through an entry point.
 
+use std::process::Command;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 
+use crate::source::tree::is_shared;
+use crate::source::toolchain::output;
 use crate::options::usage::UsageError;
 use crate::program::{is_executable, on_path};
 use crate::source::shown;
@@ -28,7 +31,7 @@ pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<V
     }
     let installed = |names: &[&str]| {
         let mut paths =
-            parent(script).ancestors().take(4).flat_map(|above| names.iter().map(|name| above.join(name)));
+            parent(script).ancestors().take_while(|above| *above == parent(script) || !is_shared(above)).flat_map(|above| names.iter().map(|name| above.join(name)));
         paths.find(|path| is_executable(path)).map(|path| path.display().to_string())
     };
     let exists = |program: &str| {
@@ -59,6 +62,17 @@ pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<V
         shown(script).display()
     );
     Ok([vec![program], words].concat())
+}
+
+/// Replaces `uv run --script` with the Python of the script's environment. uv would install one for each copy, during
+/// the first run.
+pub(super) fn prepared(interpreter: &[String], script: &Path) -> anyhow::Result<Vec<String>> {
+    if !interpreter[0].ends_with("uv") || !read(script).contains("# /// script") {
+        return Ok(interpreter.to_vec());
+    }
+    let uv = |arguments: &[&str]| output(Command::new(&interpreter[0]).args(arguments).arg("--script").arg(script), None);
+    uv(&["sync"])?;
+    Ok(vec![uv(&["python", "find"])?.trim().to_owned()])
 }
 
 pub(super) fn unknown_language(script: &Path) -> UsageError {

@@ -9,7 +9,7 @@ use crate::options::shell;
 use memchr::{memmem, memrchr};
 
 use self::files::Files;
-use crate::source::linux::relative;
+use super::relative;
 
 /// Begins the section that `go version -m` reads.
 const BUILD_INFO: &[u8] = b"\xff Go buildinf:";

@@ -7,7 +7,7 @@ use crate::listing;
 use crate::options::shell;
 use serde_json::Value;
 
-use crate::source::linux::relative;
+use super::relative;
 
 /// How to build a Rust program again for Linux.
 pub(super) struct CargoBuild {

@@ -1,20 +1,19 @@
 //! Go builds in the user's folder, with an overlay of the snapshot's files.
 
-mod executable;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::ensure;
 use anyhow::anyhow;
 
-use self::executable::GoBuild;
+use crate::source::tree::parent;
 use super::{Build, Toolchain, output};
 use crate::listing;
 use crate::source::cache::within;
 use crate::source::copy::Times;
-use crate::source::linux::{self, Needs, Rebuild};
+use crate::source::linux::Needs;
 use crate::source::project::Project;
 use crate::source::snapshot::Snapshot;
 use crate::source::tree::{read, stem};
@@ -26,11 +25,14 @@ pub(in crate::source) struct Go {
     arguments: Vec<String>,
     /// The files as `go build` asks for them, which may be through links, and their canonical paths.
     listed: BTreeMap<PathBuf, PathBuf>,
+    /// Whether the user's settings have flags for the linker, which any of ours would replace.
+    has_linker_flags: bool,
 }
 
 /// Prints the files of the packages that are neither in the standard library nor downloaded.
 const OWN_FILES: &str = "{{if not .Standard}}{{if or (not .Module) .Module.Main (and .Module.Replace (not .Module.Replace.Version))}}\
     {{range .GoFiles}}{{$.Dir}}/{{.}}\n{{end}}{{range .CgoFiles}}{{$.Dir}}/{{.}}\n{{end}}\
+{{range .CFiles}}{{$.Dir}}/{{.}}\n{{end}}{{range .HFiles}}{{$.Dir}}/{{.}}\n{{end}}{{range .SFiles}}{{$.Dir}}/{{.}}\n{{end}}\
 {{range .EmbedFiles}}{{$.Dir}}/{{.}}\n{{end}}{{with .Module}}{{.GoMod}}\n{{end}}{{end}}{{end}}";
 
 fn is_code(file: &Path) -> bool {
@@ -42,14 +44,25 @@ fn has_main(file: &Path) -> bool {
     is_code(file) && read(file).lines().any(|line| line.starts_with("func main("))
 }
 
+/// Lists the files in `folder` that Go compiles on this machine. Without modules, Go needs no download to tell.
+fn compiled(folder: &Path) -> Vec<PathBuf> {
+    let mut list = Command::new("go");
+    list.args(["list", "-e", "-f", "{{range .GoFiles}}{{.}}\n{{end}}{{range .CgoFiles}}{{.}}\n{{end}}"]);
+    match output(list.current_dir(folder).env("GO111MODULE", "off"), None) {
+        Ok(names) => names.lines().map(|name| folder.join(name)).collect(),
+        Err(_) => listing::paths(folder).into_iter().filter(|file| is_code(file)).collect(),
+    }
+}
+
 impl Go {
     /// Describes the package in `folder`. If several of its files have a `main`, that of `file` counts.
     pub fn open(folder: &Path, file: Option<&Path>) -> anyhow::Result<Project> {
-        let mut files = listing::paths(folder);
-        files.retain(|other| is_code(other));
+        let mut files = compiled(folder);
+        let ignored = file.filter(|file| !files.iter().any(|other| other == file));
+        files.extend(ignored.map(Path::to_owned));
         let is_rival =
             |other: &PathBuf| file.is_some_and(|file| other != file && has_main(file)) && has_main(other);
-        let has_rivals = files.iter().any(is_rival);
+        let has_rivals = ignored.is_some() || files.iter().any(is_rival);
         files.retain(|other| !is_rival(other));
         let is_package = !has_rivals && folder.ancestors().any(|above| above.join("go.mod").exists());
         let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -68,17 +81,18 @@ impl Go {
             .collect();
         let (inputs, mut snapshot) = (listed.values().cloned().collect::<BTreeSet<_>>(), Snapshot::default());
         inputs.iter().try_for_each(|file| snapshot.add(file))?;
+        let has_linker_flags = output(go(folder, scratch.path())?.args(["env", "GOFLAGS"]), None)?.contains("ldflags");
         Ok(Project {
             folder: folder.to_owned(),
             name: stem(file.filter(|_| has_rivals).unwrap_or(folder)),
-            toolchain: Box::new(Go { arguments, listed }),
+            toolchain: Box::new(Go { arguments, listed, has_linker_flags }),
             code: inputs.into_iter().filter(|file| is_code(file)).collect(),
             snapshot,
         })
     }
 }
 
-fn container() -> Needs {
+pub(crate) fn container() -> Needs {
     // With the host's modules, the build needs no network. The volume keeps the compiled standard library.
     let volumes =
         ["\"$(go env GOMODCACHE):/go/pkg/mod\"", "bench-cli-go:/root/.cache"].map(str::to_owned).into();
@@ -113,20 +127,18 @@ impl Toolchain for Go {
     /// Lists the folders that have one `main`, and the files of those that have several.
     fn programs(_: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
         let mut folders: BTreeMap<&Path, Vec<PathBuf>> = BTreeMap::new();
-        for file in files.iter().filter(|file| !file.iter().any(|name| name == "vendor") && has_main(file)) {
-            folders.entry(file.parent().unwrap_or(file)).or_default().push(file.clone());
+        for file in files.iter().filter(|file| has_main(file)) {
+            folders.entry(parent(file)).or_default().push(file.clone());
         }
-        folders
-            .into_iter()
-            .flat_map(|(folder, files)| if files.len() == 1 { vec![folder.to_owned()] } else { files })
-            .collect()
+        let mut programs = Vec::new();
+        for (folder, mains) in &folders {
+            let mains: Vec<PathBuf> = compiled(folder).into_iter().filter(|file| mains.contains(file)).collect();
+            programs.extend(if mains.len() == 1 { vec![folder.to_path_buf()] } else { mains });
+        }
+        // Some authors exclude every `main` from the package, and build each by its name.
+        if programs.is_empty() { folders.into_values().flatten().collect() } else { programs }
     }
 
-    fn rebuild(executable: &[u8], path: &Path, output: &Path, here: &Path) -> Option<Rebuild> {
-        let GoBuild { command, cgo_root, checks } = GoBuild::new(executable, path, output, here)?;
-        let needs = cgo_root.map(|root| Needs { folders: [root].into(), ..container() }).unwrap_or_default();
-        Some(Rebuild { command, bin: linux::relative(output, here), checks, needs })
-    }
 
     fn activity(&self) -> Option<String> {
         Some("go build".to_owned())
@@ -152,16 +164,24 @@ impl Toolchain for Go {
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
         let (scratch, folder) = (tempfile::tempdir()?, &build.project.folder);
         build.project.snapshot.write(scratch.path(), &build.edited, Times::Kept)?;
-        let replaced = self.listed.iter().filter(|(file, _)| !file.ends_with("go.mod"));
-        let replaced: BTreeMap<_, _> =
-            replaced.map(|(file, canonical)| (file, within(scratch.path(), canonical))).collect();
+        let packages: BTreeSet<&Path> = self.listed.keys().filter(|file| is_code(file)).map(|file| parent(file)).collect();
+        // An empty replacement hides a file, such as one that was added after the command began.
+        let others = packages.into_iter().flat_map(listing::paths).filter(|file| is_code(file));
+        let mut replaced: BTreeMap<PathBuf, PathBuf> = others.map(|file| (file, PathBuf::new())).collect();
+        for (file, canonical) in &self.listed {
+            if file.ends_with("go.mod") {
+                let is_unchanged = build.project.snapshot.bytes(canonical) == fs::read(file).ok().as_deref();
+                ensure!(is_unchanged, "{} has changed since this command began; run it again", shown(file).display());
+            } else {
+                replaced.insert(file.clone(), within(scratch.path(), canonical));
+            }
+        }
         let overlay = scratch.path().join("overlay.json");
         fs::write(&overlay, serde_json::json!({ "Replace": replaced }).to_string())?;
         let mut go = go(folder, scratch.path())?;
         go.args(["build", "-buildvcs=false", "-overlay"]).arg(overlay).arg("-o").arg(build.program);
         // Linking without debug information takes half the time.
-        let has_own_flags = std::env::var("GOFLAGS").is_ok_and(|flags| flags.contains("ldflags"));
-        go.args((build.profile == Profile::Release && !has_own_flags).then_some("-ldflags=-w"));
+        go.args((build.profile == Profile::Release && !self.has_linker_flags).then_some("-ldflags=-w"));
         let built = output(go.args(&self.arguments), Some(scratch.path()));
         // Go names files relative to the package, or to the overlay.
         let own = |line: &str| match line.split_once(".go:").and_then(|(file, rest)| {

@@ -1,25 +1,26 @@
 //! Cargo builds a copy of the workspace. Each workspace has its own copy and target folder, which outlive a command.
 
-mod executable;
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::anyhow;
 use anyhow::Context as _;
 use serde::Deserialize;
 
-use self::executable::CargoBuild;
 use super::{Build, Toolchain, output};
 use crate::options::shell;
 use crate::options::usage::UsageError;
 use crate::source::copy::Times;
-use crate::source::linux::{Needs, Rebuild};
+use crate::source::linux::Needs;
 use crate::source::project::Project;
 use crate::source::snapshot::Snapshot;
 use crate::source::tree::{self, parent, read};
 use crate::source::{Profile, cache, references, shown};
+
+const WITHOUT_GIT: &str = "Cargo ran in a copy of the source, which has no .git. If build.rs needs that, let it go on \
+    without, or let the node read BATCH_TIMEOUT_MS and give --bin instead of --source.";
 
 #[derive(Debug)]
 pub(in crate::source) struct Cargo {
@@ -37,6 +38,7 @@ pub(in crate::source) struct Cargo {
 struct Metadata {
     packages: Vec<Package>,
     workspace_root: PathBuf,
+    target_directory: PathBuf,
 }
 
 #[derive(Deserialize)]
@@ -84,6 +86,17 @@ impl Target {
     }
 }
 
+/// Returns the variables with which any Cargo that runs in `folder` writes only into `copy`. The user's settings may
+/// name folders that all copies would share.
+pub(super) fn folders_within(copy: &Path, folder: &Path) -> Vec<(&'static str, PathBuf)> {
+    let asked = folder.join("Cargo.toml").exists().then(|| Metadata::read(folder).ok()).flatten();
+    let target = asked.map(|metadata| metadata.target_directory).or(std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from));
+    let shared = target.filter(|target| target.is_absolute() && !target.starts_with(copy));
+    let mut variables = vec![("CARGO_BUILD_BUILD_DIR", copy.with_file_name("cargo"))];
+    variables.extend(shared.map(|target| ("CARGO_TARGET_DIR", cache::within(copy, &target))));
+    variables
+}
+
 /// Lists the main files of the binaries in `folder`, which has `files`.
 fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
     let has_main = |file: &&PathBuf| {
@@ -109,7 +122,7 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
 impl Cargo {
     /// Describes the binary whose main file is `file`, or else the only binary of its package.
     pub fn open(file: &Path) -> anyhow::Result<Project> {
-        let Metadata { mut packages, workspace_root } = Metadata::read(file)?;
+        let Metadata { mut packages, workspace_root, .. } = Metadata::read(file)?;
         let folder_of =
             |package: &Package| package.manifest_path.with_file_name("").components().collect::<PathBuf>();
         let own = packages
@@ -209,7 +222,7 @@ impl Cargo {
 }
 
 /// Shares the downloads of `cargo_home` with a container that builds the workspace `root`.
-fn container(root: &Path, cargo_home: Option<PathBuf>) -> Needs {
+pub(crate) fn container(root: &Path, cargo_home: Option<PathBuf>) -> Needs {
     let volume = |name| {
         let cache = Some(cargo_home.as_ref()?.join(name)).filter(|cache: &PathBuf| cache.is_dir())?;
         Some(shell::quote(&format!("{}:/usr/local/cargo/{name}", cache.display())).into_owned())
@@ -226,7 +239,7 @@ fn container(root: &Path, cargo_home: Option<PathBuf>) -> Needs {
     }
 }
 
-fn cargo_home() -> Option<PathBuf> {
+pub(crate) fn cargo_home() -> Option<PathBuf> {
     std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(std::env::home_dir()?.join(".cargo")))
 }
 
@@ -255,15 +268,6 @@ impl Toolchain for Cargo {
         binaries(folder, files)
     }
 
-    fn rebuild(_: &[u8], path: &Path, _: &Path, here: &Path) -> Option<Rebuild> {
-        let CargoBuild { root, arguments, bin } = CargoBuild::new(path, here)?;
-        Some(Rebuild {
-            command: format!("cargo build {arguments}"),
-            bin,
-            checks: Vec::new(),
-            needs: container(&root, cargo_home()),
-        })
-    }
 
     fn activity(&self) -> Option<String> {
         Some("cargo build (the first time, with all dependencies)".to_owned())
@@ -305,7 +309,10 @@ impl Toolchain for Cargo {
             name,
         ]);
         cargo.arg("--manifest-path").arg(cache::within(&copy, manifest)).arg("--target-dir").arg(&target);
-        let messages = output(&mut cargo, Some(&copy))?;
+        let messages = output(&mut cargo, Some(&copy)).map_err(|error| {
+            let has_script = snapshot.files().any(|(file, _)| file.ends_with("build.rs"));
+            if has_script { anyhow!("{error:#}\n{WITHOUT_GIT}") } else { error }
+        })?;
         let executable = |line: &str| {
             Some(serde_json::from_str::<serde_json::Value>(line).ok()?["executable"].as_str()?.to_owned())
         };
