@@ -40,7 +40,7 @@ use super::sweep::{read, undecided_status};
 For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.
 
 Exit status: 0 if every run of the recommended configurations stays below its limits; 1 if one does not or nothing is \
-recommended; 2 if the flags are wrong; 4 if a simulated run was killed; 130 if it was interrupted.")]
+recommended; 2 if the flags are wrong; 4 if a run was killed undecided; 130 if it was interrupted.")]
 pub struct ConfirmArgs {
     /// The folder of the sweep that recommends, or its CSV
     #[arg(value_name = "SWEEP")]

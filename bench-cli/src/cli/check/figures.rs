@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use bench_sweep::analysis::{Series, Warning};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
 use bench_harness::checker::Validity;
 use bench_sweep::campaign::import::StoredRun;
 use bench_sweep::record::{Metrics, results};
@@ -16,6 +19,8 @@ pub(super) struct Stored {
     run: RunSpec,
     metrics: Metrics,
     has_history: bool,
+    /// The run as `import` would store it.
+    record: Option<RunRecord>,
 }
 
 impl Stored {
@@ -24,12 +29,25 @@ impl Stored {
         let stored = StoredRun::at(&if path.is_dir() { folder_of_run(path) } else { path.to_owned() })?;
         let run = stored.spec().ok()?;
         let metrics = results::read(&stored.results(), run.settings.workload).ok()?;
-        Some(Stored { run, metrics, has_history: stored.path.join("history.edn").exists() })
+        Some(Stored { run, metrics, record: stored.record().ok(), has_history: stored.path.join("history.edn").exists() })
     }
 
     /// Returns the stored verdict, if there is no history to check.
     pub(super) fn validity_without_history(&self) -> Option<Validity> {
         (!self.has_history).then_some(self.metrics.validity)
+    }
+
+    /// Warns of a run that was late, or made too few operations.
+    fn warn(&self) {
+        for warning in Warning::timing(&Series::group(self.record.as_slice())) {
+            errln!("warning: {warning}");
+        }
+    }
+
+    /// Returns whether the run misses the limits of `challenge` by no more than its lateness can explain.
+    fn is_excused(&self, challenge: &Challenge) -> bool {
+        let limits = challenge.name.parse::<Limits>().ok();
+        limits.zip(self.record.as_ref()).is_some_and(|(limits, record)| limits.excuse(record))
     }
 
     /// Judges a valid run, and returns whether it meets the limits.
@@ -71,12 +89,17 @@ pub(super) fn report(stored: Option<&Stored>, challenge: Option<&'static Challen
     if let Some(figures) = stored.map(|stored| figures(&stored.metrics)).filter(|text| !text.is_empty()) {
         errln!("\n{figures}");
     }
+    stored.iter().for_each(|stored| stored.warn());
     let Some(challenge) = challenge.filter(|_| status != BAD_ARGUMENTS_STATUS) else { return status };
     let name = challenge.name;
     match stored {
         _ if status != Validity::Valid.exit_status() => {
             errln!("Challenge {name} is not passed, since that needs a valid run.");
             status
+        }
+        Some(stored) if stored.is_excused(challenge) => {
+            errln!("Cannot decide challenge {name}: the late messages may be why the run misses a limit. Repeat it.");
+            Validity::Unknown.exit_status()
         }
         Some(stored) if stored.judge(challenge) => status,
         Some(_) => Validity::Invalid.exit_status(),

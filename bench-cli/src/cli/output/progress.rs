@@ -232,10 +232,10 @@ impl Observer for Screen {
                 self.jobs = jobs.get();
                 let note = match why {
                     Pace::Cost(cores) => format!(
-                        "a run takes {cores:.2} cores: {jobs} at a time from now on; --jobs sets another number"
+                        "the next run takes about {cores:.2} cores: {jobs} at a time; --jobs sets another number"
                     ),
                     Pace::Repeated(_) => format!(
-                        "this machine was too busy: {jobs} at a time and no overlap from now on; late runs are repeated"
+                        "this machine was too busy: {jobs} at a time, without overlap; late runs are repeated"
                     ),
                 };
                 if self.sweep.length() > Some(1) {

@@ -79,7 +79,7 @@ refuses to resume. It does not notice changes to files that the program starts. 
 
 Exit status: 0 if every run in sweep.csv passed; 1 if such a run or the source as written failed, or nothing could be \
 measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided, a failed run \
-passed when tried alone, or a simulated run was killed; 130 if it was interrupted."
+passed when tried alone, or a run was killed undecided; 130 if it was interrupted."
 )]
 pub struct SweepArgs {
     #[command(flatten)]
@@ -206,7 +206,7 @@ fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: O
 
 /// Says that `runs` simulated runs were killed, and returns the exit status for that.
 pub(super) fn undecided_status(runs: usize) -> ExitCode {
-    let killed = format!("{} {} killed", count(runs, "simulated run"), were(runs));
+    let killed = format!("{} {} killed", count(runs, "run"), were(runs));
     outln!("undecided: {killed}; to decide, resume with a longer --run-timeout");
     ExitCode::from(gate::UNDECIDED)
 }

@@ -72,7 +72,7 @@ node on the engine of --engine, too. Such runs are slow, so it then repeats only
 15 runs for one parameter. With --source, the values in your code are measured too, and stay unless others are better.
 
 Exit status: 0 if fresh runs confirm a configuration for all settings; 1 if not, or if a run cannot be executed; 2 if the flags \
-are wrong; 4 if none is confirmed and a simulated run was killed; 130 if it was interrupted.")]
+are wrong; 4 if none is confirmed and a run was killed undecided; 130 if it was interrupted.")]
 pub struct TuneArgs {
     /// Minimize msgs, median or max
     ///

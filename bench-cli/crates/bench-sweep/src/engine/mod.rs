@@ -10,6 +10,7 @@ mod jvm;
 pub mod locate;
 pub mod programs;
 
+use std::sync::OnceLock;
 use std::ffi::OsString;
 use std::future::Future;
 use std::num::NonZeroUsize;
@@ -235,12 +236,18 @@ pub struct Progress {
     run: usize,
     sender: mpsc::UnboundedSender<(usize, Phase)>,
     gives_way: Arc<AtomicBool>,
+    /// The processor time of all finished children, as soon as this run was one of them.
+    cpu_at_end: Arc<OnceLock<Duration>>,
 }
 
 impl Progress {
     /// Creates a reporter that tags each phase with the index `run`.
     pub fn new(run: usize, sender: mpsc::UnboundedSender<(usize, Phase)>) -> Progress {
-        Progress { run, sender, gives_way: Arc::default() }
+        Progress { run, sender, gives_way: Arc::default(), cpu_at_end: Arc::default() }
+    }
+
+    pub(crate) fn cpu_at_end(&self) -> Option<Duration> {
+        self.cpu_at_end.get().copied()
     }
 
     /// Tells the engine that the next run has started, which this run's analysis should not delay.

@@ -128,13 +128,12 @@ impl RunRecord {
         self.measured.status != Status::RunnerFailed && !self.is_undecided()
     }
 
-    /// Returns whether the run was killed in simulated time. How long such a run takes depends on the machine, and
-    /// says nothing about the node's results.
+    /// Returns whether the run was killed in simulated time, or was late before it had launched a node. Either depends
+    /// on the machine, and says nothing about the node's results.
     #[doc(hidden)]
     pub fn is_undecided(&self) -> bool {
-        self.measured.status == Status::TimedOut
-            && self.run.backend() == Backend::Runner(ClockKind::Simulated)
-            && !self.fell_back()
+        let is_simulated = self.run.backend() == Backend::Runner(ClockKind::Simulated) && !self.fell_back();
+        self.measured.status == Status::TimedOut && (is_simulated || self.measured.late == Some(true))
     }
 
     pub fn settings(&self) -> &Settings {

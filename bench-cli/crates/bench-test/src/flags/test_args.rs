@@ -135,6 +135,9 @@ impl Invocation {
                 let status = if error.is::<UsageError>() { BAD_ARGUMENTS_STATUS } else { CRASHED_STATUS };
                 EarlyExit { status, ..EarlyExit::from(error) }
             })?;
+        if args.node_flags.source.source.is_some() && args.clock()? == ClockKind::Real {
+            crate::runner::probe::warm_up([&node], &node_names(settings.node_count));
+        }
         let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
         args.start_date.or(implied_date).unwrap_or_default().apply_to(&mut node);
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {

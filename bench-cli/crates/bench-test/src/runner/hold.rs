@@ -17,14 +17,21 @@ pub const FILE: &str = "hold";
 
 const POLL: Duration = Duration::from_millis(2);
 
-/// A node that sends while it is idle sends during the wait, too. This bounds the wait as a share of the run.
-const MAX_SHARE: f64 = 1.0 / 30.0;
+/// Ends the wait for a sweep that has died.
+const MAX_WAIT: Duration = Duration::from_secs(60);
+
+/// Returns how long a run should wait at most. A node that sends while it is idle sends during the wait, too.
+#[doc(hidden)]
+pub fn patience(settings: &Settings) -> Duration {
+    const MAX_SHARE: f64 = 1.0 / 30.0;
+    // A shorter run is a trial, whose waves should be no smaller for that.
+    (settings.time_limit + settings.recovery).mul_f64(MAX_SHARE).max(Duration::from_secs(1))
+}
 
 /// Waits until the sweep releases the run in `directory`. Returns how long that took.
-pub(super) fn wait(directory: &Path, settings: &Settings) -> Duration {
+pub(super) fn wait(directory: &Path) -> Duration {
     let (file, begin) = (directory.join(FILE), Instant::now());
-    let longest = (settings.time_limit + settings.recovery).mul_f64(MAX_SHARE);
-    while orphans::is_marked() && file.exists() && begin.elapsed() < longest && !signals::has_arrived() {
+    while orphans::is_marked() && file.exists() && begin.elapsed() < MAX_WAIT && !signals::has_arrived() {
         std::thread::sleep(POLL);
     }
     begin.elapsed()

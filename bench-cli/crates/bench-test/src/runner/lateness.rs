@@ -64,7 +64,7 @@ impl Lateness {
         is_late(self.p99, latency).then(|| {
             format!(
                 "WARN messages were delivered up to {:.1} ms late (p99; {:.1} ms at most): this machine is too busy, \
-                 so measured latencies are too high. Close other programs.",
+                 so measured latencies are too high. The cause is other programs, or the nodes' own bursts of work.",
                 milliseconds(self.p99),
                 milliseconds(self.max)
             )

@@ -3,6 +3,9 @@
 //! A probed node has the environment of a real run: the working directory, the names of all nodes, the
 //! services, and ten seconds to answer `init`. Only its peers may be missing.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Mutex;
 use std::io;
 use std::time::Duration;
 
@@ -33,6 +36,16 @@ use crate::wire::protocol_error::ProtocolError;
 pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refusal>> {
     start(node, names, Settings::default(), ClockKind::Real, driver::initialise_first)
         .map_err(RunError::from)?
+}
+
+/// Starts each of `nodes` once, so that no measured run is its first start. macOS scans a new program then, which can
+/// take longer than a node has to answer `init`. Gives up at the first that is slow twice.
+#[doc(hidden)]
+pub fn warm_up<'a>(nodes: impl IntoIterator<Item = &'a NodeCommand>, names: &[String]) {
+    static WARM: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+    let is_new = |node: &&NodeCommand| WARM.lock().is_ok_and(|mut warm| warm.insert(node.bin.clone()));
+    let is_slow = |node: &NodeCommand| probe(node, names).is_err_and(|refusal| refusal.error.is_slow_start());
+    let _ = nodes.into_iter().filter(is_new).find(|node| is_slow(node) && is_slow(node));
 }
 
 /// Calls `drive` with a silent configuration that has a temporary store and no network latency.

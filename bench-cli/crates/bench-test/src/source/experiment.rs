@@ -222,8 +222,9 @@ impl Source {
             let evidence = format!("{} is a retry timer, which delays no value", self.described(best));
             return Ok((Found::no_timer(&evidence), None));
         }
-        let notes =
-            others.iter().map(|other| format!("also matters: --vary {}", self.described(other))).collect();
+        // In real time, the timers of each launch have other phases, which can move a short run's latency by a quarter.
+        let is_beyond_noise = |other: &&Effect<'_>| fastest_clock() == ClockKind::Simulated || -other.change.messages >= 2.0 * MIN_EFFECT;
+        let notes = others.iter().filter(is_beyond_noise).map(|other| format!("also matters: --vary {}", self.described(other))).collect();
         let is_retry = !best.delays() && conditions.settings.workload.has_stable_latencies();
         let timer = if is_retry { Timer::Retry } else { Timer::Batch };
         Ok((Found { timer, notes }, Some(self.as_timeout(best.constant)?)))
@@ -376,6 +377,9 @@ impl Source {
             nodes.push(node);
             !signals::has_arrived()
         });
+        if clock == ClockKind::Real {
+            probe::warm_up(nodes.iter().flatten(), &node_names(conditions.settings.node_count));
+        }
         let jobs = cores().get() * if clock == ClockKind::Real { REAL_RUNS_PER_CORE } else { 1 };
         in_parallel(
             jobs,

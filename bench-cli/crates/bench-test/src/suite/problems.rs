@@ -62,6 +62,10 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
     let of_findings = run.evidence.findings.iter().filter_map(|finding| match finding.cause {
         Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
         Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
+        // More clients would not help a run that the machine has starved.
+        Cause::FewOperations if result.validity == Validity::Valid && run.evidence.findings.has(&Cause::BusyMachine) => {
+            Some(format!("WARN The {}.", finding.sentence))
+        }
         // After a failure, this would distract from its cause.
         Cause::FewOperations if result.validity == Validity::Valid => {
             Some(format!("WARN The {}. {}.", finding.sentence, finding.evidence))

@@ -43,7 +43,7 @@ impl Warning {
     }
 
     fn late(Series { name, records, .. }: &Series<'_>, all: &[&RunRecord]) -> Option<Warning> {
-        let late: Vec<_> = records.iter().copied().filter(|record| record.is_late()).collect();
+        let late: Vec<_> = records.iter().copied().filter(|record| record.is_late() && record.is_result()).collect();
         if late.is_empty() {
             return None;
         }
@@ -55,7 +55,7 @@ impl Warning {
         let jobs = if lateness::ran_in_parallel(&late, all) { ", or lower --jobs" } else { "" };
         let text = format!(
             "{name}: in {late_runs} of {runs} {busy} {were} too busy to deliver messages in time{}, so latencies \
-             read too high; end other programs{jobs}",
+             read too high. Unless the nodes' own bursts are the cause, end other programs{jobs}, and resume",
             worst.unwrap_or_default()
         );
         Some(Warning { subject: Subject::Latency, text })

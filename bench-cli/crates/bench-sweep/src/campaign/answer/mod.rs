@@ -162,17 +162,22 @@ impl Question<'_> {
         let conclusions = conclude(&sweep, View::new(self.limits));
         let mut runs = Vec::new();
         for (_, decision) in conclusions.decisions() {
-            if !decision.limits().challenge().is_empty()
-                && let Some(recommendation) = decision.recommendation()
-                && let Some(mut run) = with_partitions(recommendation.run())
+            if let Some(recommendation) = decision.recommendation()
+                && let Some(run) = self.partitioned(recommendation.run(), decision.limits())
+                && !runs.contains(&run)
             {
-                run.seed = run.engine.takes_seed().then(|| run.seed_from(self.grid.spec.seed));
-                if !runs.contains(&run) {
-                    runs.push(run);
-                }
+                runs.push(run);
             }
         }
         self.run_in(PARTITIONS, runs, "check: with partitions", observer)
+    }
+
+    /// Returns the run with partitions that the configuration of `run` needs, if `limits` are those of a challenge.
+    fn partitioned(&self, run: &RunSpec, limits: &Limits) -> Option<RunSpec> {
+        let is_needed = !limits.challenge().is_empty() && is_tried_with_partitions(&self.grid.spec);
+        let mut run = with_partitions(run).filter(|_| is_needed)?;
+        run.seed = run.engine.takes_seed().then(|| run.seed_from(self.grid.spec.seed));
+        Some(run)
     }
 
     fn is_stopped(&self) -> bool {

@@ -4,6 +4,9 @@ use std::path::{Path, PathBuf};
 
 use bench_test::options::engine::EngineKind;
 
+use super::PARTITIONS;
+use crate::campaign::sweep::Options;
+use crate::campaign::sweep::guest::Waiting;
 use super::manifest::{Confirmed, Manifest};
 use super::{Question, Reach, SEARCH};
 use crate::analysis::conclusions::{Candidate, Choice, Decision};
@@ -27,7 +30,15 @@ impl Question<'_> {
                 continue;
             }
             let Some(spec) = self.search_spec(decision) else { continue };
+            let limits = *decision.limits();
+            let with_partitions = |run: &RunSpec, options: &Options, waiting: &mut Waiting| {
+                let options = Options { directory: self.options.directory.clone(), ..options.clone() };
+                let runs = self.partitioned(run, &limits).into_iter().collect();
+                // If this fails, the last step makes the run, or reports the error.
+                let _ = Question { options: &options, ..*self }.run_chosen_in(PARTITIONS, runs, waiting);
+            };
             let start = Start {
+                beside_check: Some(&with_partitions),
                 grid: &self.grid.spec.grid,
                 runs: &known,
                 is_open: reach == Reach::AnyTimeout,

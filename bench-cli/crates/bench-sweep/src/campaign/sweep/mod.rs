@@ -8,6 +8,7 @@
 mod checks;
 pub mod extension;
 pub mod folder;
+pub(crate) mod guest;
 mod kept_node;
 mod options;
 pub mod origin;
@@ -25,6 +26,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_test::runner::probe;
+use bench_harness::settings::node_names;
 use anyhow::{Context as _, bail};
 use bench_test::options::engine::ClockKind;
 use bench_test::options::engine::EngineKind;
@@ -283,6 +286,10 @@ pub fn execute(
         .build()?;
     // All builds come before the first run, so that none disturbs a measurement.
     let built = options.kept_node.build(&planned);
+    if built.is_ok() && options.kept_node.source().is_some() && spec.backend().clock() == ClockKind::Real {
+        let nodes: Vec<_> = planned.iter().filter_map(|run| options.node_command(run).ok()).collect();
+        probe::warm_up(&nodes, &node_names(spec.first_run()?.settings.node_count));
+    }
     let cpu_before = children_cpu();
     // Run the checks first, so that a sweep that cannot start does not remove an existing one.
     if options.preflight || built.is_err() {
@@ -358,7 +365,7 @@ impl Prepared {
         };
         let Options { deadline, latest_start, .. } = *options;
         let schedule =
-            Schedule { pacing: options.pacing(&engine, &spec.node), start_cost, deadline, latest_start };
+            Schedule { pacing: options.pacing(&engine, &spec.node), start_cost, deadline, latest_start, guest: options.measured_jobs.guest.clone() };
         let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
         recorder.observer.on(Event::Ended)?;
         let Recorder { records, futility, .. } = recorder;

@@ -84,15 +84,19 @@ pub struct Options {
 /// The number of parallel runs that the machine can sustain, once it has been measured. Clones share their
 /// state, so that the many sweeps of one `tune` search need to measure it only once.
 #[derive(Clone, Debug, Default)]
-pub struct MeasuredJobs(Arc<Mutex<Option<Pacing>>>);
+pub struct MeasuredJobs {
+    pacing: Arc<Mutex<Option<Pacing>>>,
+    /// See [`super::guest`].
+    pub(super) guest: Option<std::sync::mpsc::Sender<()>>,
+}
 
 impl MeasuredJobs {
     pub(crate) fn get(&self) -> Option<Pacing> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.pacing.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     pub(super) fn set(&self, pacing: Pacing) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(pacing);
+        *self.pacing.lock().unwrap_or_else(PoisonError::into_inner) = Some(pacing);
     }
 }
 

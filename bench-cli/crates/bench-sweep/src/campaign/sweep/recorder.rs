@@ -183,6 +183,8 @@ impl<O: Observer> Recorder<'_, O> {
         let program = kept_node::script(&job.node).unwrap_or_else(|| job.node.bin.clone());
         if !earlier.is_result() {
             RetryReason::NoResult
+        } else if earlier.is_ok() && earlier.is_late() {
+            RetryReason::Late
         } else if is_users_program
             && ensure_not_rebuilt(&program, std::slice::from_ref(earlier), false).is_err()
         {
@@ -207,13 +209,14 @@ impl<O: Observer> Recorder<'_, O> {
     /// Builds the measured part of a run's record.
     fn measured(&self, job: &Job, completed: &Completed) -> Measured {
         let EngineResult { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
+        let was_never_launched = completed.finished.is_slow_start && outcome.status() == Status::TimedOut;
         Measured {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),
             figures: outcome.metrics().cloned(),
             distribution: distribution.clone(),
             timer_p99: *timer_p99,
-            late: timer_p99.map(|_| completed.is_late),
+            late: timer_p99.map(|_| completed.is_late).or(was_never_launched.then_some(true)),
             clock: Some(if fallback.is_some() { ClockKind::Real } else { job.run.backend().clock() }),
             engine_version: self.engine_version.clone(),
             host: host(),

@@ -11,6 +11,7 @@ use bench_test::options::batcher::BATCHER_VARIABLE;
 use bench_test::options::list::Choice;
 use jiff::Timestamp;
 
+use super::scheduler::MAX_ATTEMPTS;
 use super::VERSION;
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
@@ -51,7 +52,10 @@ pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec,
 
 /// Returns the runs of `plan` that still need to be executed.
 pub(super) fn remaining(plan: Vec<RunSpec>, records: &[RunRecord], retry_failed: bool) -> Remaining {
-    let (there, done) = (recorded(records), ended_runs(records, retry_failed));
+    let there = recorded(records);
+    let mut done = ended_runs(records, retry_failed);
+    // The machine may be idle by now. A node that makes its own runs late must not be repeated for ever.
+    done.retain(|_, record| !(record.is_ok() && record.is_late() && record.measured.attempts < MAX_ATTEMPTS));
     let planned = plan.len();
     let runs: Vec<RunSpec> = plan.into_iter().filter(|run| !done.contains_key(&run.identity())).collect();
     let tried = |run: &RunSpec| there.get(&run.identity()).map_or(0, |record| record.measured.attempts);

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::campaign::sweep::guest;
 use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
@@ -89,6 +90,20 @@ impl Tuner<'_> {
         sweep
     }
 
+    /// Executes the first runs of a check, and beside them the run that would otherwise need a round of its own.
+    fn run_first_fresh(&self, sweep: &SweepSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<SweepResult> {
+        let run = sweep.first_run()?;
+        let has_room = options.measured_jobs.get().is_some_and(|pacing| pacing.has_room(run.batch_timeout, sweep.run_count() + 1));
+        match self.beside_check.filter(|_| has_room && !options.directory.exists()) {
+            Some(beside) => guest::share_wave(
+                options,
+                |options, waiting| beside(&run, options, waiting),
+                |options| sweep::run(sweep, options, observer),
+            ),
+            None => sweep::run(sweep, options, observer),
+        }
+    }
+
     /// Executes the check `sweep`, and sets its repetitions to the number of runs that were asked for in the end.
     fn run_check(
         &mut self,
@@ -109,7 +124,7 @@ impl Tuner<'_> {
         // Start with a few runs and keep doubling, since a bad configuration usually fails early.
         let planned = sweep.grid.repetitions;
         sweep.grid.repetitions = planned.min(FIRST_CHECK_RUNS);
-        let mut ended = sweep::run(sweep, &options, observer)?;
+        let mut ended = self.run_first_fresh(sweep, &options, observer)?;
         while sweep.grid.repetitions < planned && !ended.stopped && are_within(&limits, &ended.records) {
             sweep.grid.repetitions = planned.min(2 * sweep.grid.repetitions);
             ended = sweep::run(sweep, &options, observer)?;

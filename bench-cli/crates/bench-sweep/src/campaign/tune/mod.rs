@@ -45,6 +45,7 @@ use bench_test::options::usage::UsageError;
 use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
+use crate::campaign::sweep::guest::Waiting;
 use self::check::Check;
 pub use self::check::{StoredCheck, stored_checks};
 pub(super) use self::check::{check_folder, check_folders};
@@ -257,7 +258,11 @@ pub(super) struct Start<'a> {
     pub is_open: bool,
     /// The folders of the checks that have confirmed a configuration, oldest first.
     pub confirmed: &'a [PathBuf],
+    pub beside_check: Option<BesideCheck<'a>>,
 }
+
+/// Makes one further run of a configuration whose check has room for it in its wave.
+pub(super) type BesideCheck<'a> = &'a (dyn Fn(&RunSpec, &Options, &mut Waiting) + Sync);
 
 /// Continues from the runs of a grid along the batch timeout.
 pub(super) fn follow_line(
@@ -268,6 +273,7 @@ pub(super) fn follow_line(
 ) -> anyhow::Result<TuneResult> {
     let mut search = Tuner::new(spec, start.grid, options)?;
     search.race.space.is_open = start.is_open;
+    search.beside_check = start.beside_check;
     search.recall(start.confirmed)?;
     search.follow(start.runs)?;
     finish(search, observer)
@@ -331,6 +337,7 @@ struct Tuner<'a> {
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
     confirmed_before: Option<ConfirmedBefore>,
+    beside_check: Option<BesideCheck<'a>>,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
@@ -351,6 +358,7 @@ impl<'a> Tuner<'a> {
             reused: HashSet::new(),
             checks: Vec::new(),
             confirmed_before: None,
+            beside_check: None,
             ends: None,
         })
     }

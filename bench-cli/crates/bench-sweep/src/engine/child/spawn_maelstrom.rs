@@ -8,6 +8,7 @@ use std::process::Stdio;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use crate::supervise::process::children_cpu;
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_test::config::DATA_VARIABLE;
 use bench_test::judge::Cause;
@@ -114,8 +115,10 @@ impl Engine {
         // Without a deadline, only a run that has stopped advancing is killed.
         let max_silence =
             (request.deadline == Duration::MAX).then(|| default_deadline(&request.run.settings));
+        let mut has_begun = false;
         let is_hung = |leader| {
             if let Some(phase) = phases.poll() {
+                has_begun = true;
                 // Maelstrom's checkers use all cores, while the next run may already be measuring.
                 if phase == Phase::Checking && progress.gives_way.load(Ordering::Relaxed) {
                     deprioritise(leader);
@@ -128,12 +131,21 @@ impl Engine {
         let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
         let tick = if is_real { TICK / 10 } else { TICK };
         let ended = supervise_until(command, request.deadline, stop, tick, is_hung).await;
+        progress.cpu_at_end.get_or_init(children_cpu);
         orphans::end_run(&request.directory);
         let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
         let fallback = files.fallback();
         let status = match ended? {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
+            Exit::TimedOut if !has_begun && self.backend(&request.run) == Backend::Maelstrom && !has_nodes(&request.directory) => {
+                let reason = format!(
+                    "killed after {} s, before Maelstrom had launched a node; is this machine too busy? \
+                     --run-timeout sets another limit",
+                    request.deadline.as_secs()
+                );
+                return Ok(Ok(EngineResult { is_slow_start: true, ..Outcome::failed(Status::TimedOut, reason).into() }));
+            }
             Exit::TimedOut => {
                 let (limit, what) =
                     max_silence.map_or((request.deadline, "ending"), |max| (max, "advancing"));
@@ -184,6 +196,11 @@ impl Engine {
             )),
         }
     }
+}
+
+/// Returns whether Maelstrom has launched a node in the run's `directory`. It opens the node's log first.
+fn has_nodes(directory: &Path) -> bool {
+    directory.join(STORE_FOLDER).join("current/node-logs").exists()
 }
 
 /// Returns whether the nemesis kills nodes, which then need a directory for durable state.

@@ -303,7 +303,7 @@ impl<'a> Driver<'a> {
                 self.log.line(OPERATIONS_BEGIN)?;
                 if let Clock::Real(begin) = &mut self.clock {
                     // The run's clock stands still meanwhile.
-                    *begin += hold::wait(&self.spec.directory, &self.spec.settings);
+                    *begin += hold::wait(&self.spec.directory);
                 }
             }
             self.apply_process_actions()?;

@@ -36,12 +36,4 @@ impl Jobs {
     }
 }
 
-/// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
-/// cores are busy.
-const MAX_CPU_SHARE: f64 = 0.75;
 
-/// Returns how many runs fit on `available` cores if each run uses `cores`, clamped to `1..=most`.
-pub(super) fn affordable(cores: f64, available: f64, most: NonZeroUsize) -> NonZeroUsize {
-    let jobs = (MAX_CPU_SHARE * available / cores).min(most.get() as f64).max(1.0);
-    NonZeroUsize::new(jobs as usize).unwrap_or(NonZeroUsize::MIN)
-}

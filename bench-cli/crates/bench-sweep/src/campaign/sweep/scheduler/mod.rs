@@ -5,6 +5,7 @@
 
 mod jobs;
 mod pacing;
+mod usage;
 
 use std::collections::{HashMap, VecDeque};
 use std::path::{Path, PathBuf};
@@ -21,7 +22,8 @@ use tokio::task::{Id, JoinError, JoinSet};
 
 pub use self::jobs::{Jobs, Pace};
 pub(crate) use self::pacing::Pacing;
-use self::pacing::{Active, Symptom};
+use self::usage::Timeout;
+use self::pacing::{Active, Disturbance};
 use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
@@ -34,7 +36,7 @@ use crate::supervise::stop::{Stop, StopSignal};
 
 /// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node
 /// is a result. A run that others may have disturbed gets two attempts.
-const MAX_ATTEMPTS: u32 = 3;
+pub(super) const MAX_ATTEMPTS: u32 = 3;
 
 /// The result and timing of a finished run.
 #[derive(Clone, Debug)]
@@ -111,6 +113,8 @@ pub(super) struct Schedule {
     pub deadline: Option<Duration>,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
+    /// Lets a run of another sweep begin with the first wave; see [`super::guest`].
+    pub guest: Option<std::sync::mpsc::Sender<()>>,
 }
 
 /// Executes `jobs` in order, until all have ended or `stop` is signalled. Returns the pace at the end.
@@ -132,7 +136,9 @@ pub(super) async fn execute<E: Execute>(
         phases: sender,
         tasks: JoinSet::new(),
         running: HashMap::new(),
-        pacing: schedule.pacing,
+        pacing: schedule.pacing.clone(),
+        timeouts: jobs.iter().map(|job| job.run.batch_timeout).collect(),
+        in_wave: Vec::new(),
         wave: (0, 0),
         slowed_after: None,
         cores: cores().get(),
@@ -146,6 +152,7 @@ pub(super) async fn execute<E: Execute>(
             scheduler.running.values().try_for_each(|run| events.on(Event::Abandoned(run.index)))?;
             return Ok(scheduler.pacing);
         }
+        scheduler.size_next_wave(events)?;
         while let Some((index, repeats)) = scheduler.admit() {
             scheduler.start(index, repeats, &jobs[index], events)?;
         }
@@ -153,7 +160,7 @@ pub(super) async fn execute<E: Execute>(
         tokio::select! {
             biased;
             Some((index, phase)) = phases.recv() => {
-                scheduler.running.values_mut().filter(|run| run.index == index).for_each(|run| run.active.phase = phase);
+                scheduler.entered(index, phase, &jobs[index], events)?;
                 events.on(Event::Entered(index, phase))?;
             }
             ended = scheduler.tasks.join_next_with_id() => match ended {
@@ -176,10 +183,13 @@ struct Scheduler<'a, E> {
     pacing: Pacing,
     /// The number of the latest wave, and of the runs that it has started.
     wave: (usize, usize),
+    /// The batch timeout of each job, and of each run of the latest wave.
+    timeouts: Vec<Timeout>,
+    in_wave: Vec<Timeout>,
     /// The latest wave before the pace was last lowered. Its runs say nothing about the new pace.
     slowed_after: Option<usize>,
-    /// Each run, with its symptom if it has a result already.
-    queue: VecDeque<(usize, Option<Symptom>)>,
+    /// Each run, with its disturbance if it has a result already.
+    queue: VecDeque<(usize, Option<Disturbance>)>,
     /// How often each run was started.
     attempts: Vec<u32>,
     /// The total CPU time of child processes when the last run ended.
@@ -194,32 +204,67 @@ impl<E: Execute> Scheduler<'_, E> {
             .values()
             .map(|run| run.repeats)
             .chain(next)
-            .any(|repeats| repeats == Some(Symptom::Failed))
+            .any(|repeats| repeats == Some(Disturbance::Failed))
     }
 
     /// Takes the next run from the queue, if it may start now.
-    fn admit(&mut self) -> Option<(usize, Option<Symptom>)> {
+    fn admit(&mut self) -> Option<(usize, Option<Disturbance>)> {
         let is_open = self.stop.current() == Stop::No
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
             && (self.running.is_empty() || !self.doubts_a_failure());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
         let wave = self.pacing.admit(&active, self.wave, self.cores).filter(|_| is_open)?;
         let next = self.queue.pop_front()?;
-        self.wave = (wave, if wave == self.wave.0 { self.wave.1 + 1 } else { 1 });
+        if wave != self.wave.0 {
+            self.in_wave.clear();
+        }
+        self.in_wave.push(self.timeouts[next.0]);
+        self.wave = (wave, self.in_wave.len());
         Some(next)
+    }
+
+    fn size_next_wave(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
+        if !self.running.is_empty() {
+            return Ok(());
+        }
+        let next = self.queue.iter().take(self.pacing.jobs.most.get());
+        let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
+        match self.pacing.resize(&next) {
+            Some(cores) => events.on(Event::Paced(self.pacing.size(), Pace::Cost(cores))),
+            None => Ok(()),
+        }
+    }
+
+    /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of waves.
+    fn entered(&mut self, index: usize, phase: Phase, job: &Job, events: &mut impl Events) -> anyhow::Result<()> {
+        let Some(run) = self.running.values_mut().find(|run| run.index == index) else { return Ok(()) };
+        run.active.phase = phase;
+        let launch = run.clock.elapsed();
+        if phase == Phase::Operations
+            && !run.was_beside_others
+            && self.pacing.count_launch(launch, hold::patience(&job.run.settings), self.cores)
+        {
+            let seconds = launch.as_secs_f64();
+            let most = self.pacing.jobs.most;
+            events.on(Event::Noted(&format!("a cluster takes {seconds:.1} s to launch, so at most {most} run at a time")))?;
+        }
+        Ok(())
     }
 
     /// Lets the runs of a wave begin, once all of them are set up.
     fn release(&mut self) {
         if self.running.values().all(|run| run.active.phase != Phase::Starting) {
             self.running.values_mut().for_each(|run| run.hold = None);
+            if let Some(guest) = &self.schedule.guest {
+                let _ = guest.send(());
+            }
         }
     }
 
     fn start(
         &mut self,
         index: usize,
-        repeats: Option<Symptom>,
+        repeats: Option<Disturbance>,
         job: &Job,
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
@@ -236,7 +281,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let own = progress.clone();
         let task = self.tasks.spawn(async move { engine.run(request, own, stop).await });
         for other in self.running.values_mut() {
-            other.had_company = true;
+            other.was_beside_others = true;
             if self.pacing.overlaps && other.active.wave < self.wave.0 {
                 other.progress.give_way();
             }
@@ -247,7 +292,7 @@ impl<E: Execute> Scheduler<'_, E> {
             at: jiff::Timestamp::now(),
             clock: Instant::now(),
             active: Active { wave: self.wave.0, phase: Phase::Starting, has_faults },
-            had_company: !self.running.is_empty(),
+            was_beside_others: !self.running.is_empty(),
             repeats,
             progress,
             hold,
@@ -287,12 +332,12 @@ impl<E: Execute> Scheduler<'_, E> {
         let is_late = finished.timer_p99.is_some_and(|p99| is_late(&job.run, p99));
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
         let is_transient = finished.outcome.is_transient();
-        let symptom = match status {
-            Status::Ok if is_late => finished.timer_p99.map(Symptom::Late),
+        let disturbance = match status {
+            Status::Ok if is_late => finished.timer_p99.map(Disturbance::Late),
             Status::Ok => None,
-            _ if finished.is_slow_start => Some(Symptom::SlowStart),
+            _ if finished.is_slow_start => Some(Disturbance::SlowStart),
             _ if is_transient => None,
-            _ => Some(Symptom::Failed),
+            _ => Some(Disturbance::Failed),
         };
         let completed = Completed {
             finished,
@@ -300,7 +345,7 @@ impl<E: Execute> Scheduler<'_, E> {
             duration: started.clock.elapsed(),
             attempts,
             is_late,
-            retries: started.repeats.map(Symptom::retry_reason),
+            retries: started.repeats.map(Disturbance::retry_reason),
         };
         if (is_transient || is_mixed) && attempts < MAX_ATTEMPTS {
             log::warn!(
@@ -313,27 +358,23 @@ impl<E: Execute> Scheduler<'_, E> {
             return events.discarded(started.index, job, &completed, reason);
         }
         events.completed(started.index, job, &completed)?;
-        self.count_usage(job, status, events)?;
-        if started.repeats == Some(Symptom::Failed) {
+        self.count_usage(job, status, &started);
+        if started.repeats == Some(Disturbance::Failed) {
             self.tried_alone(job, status, events)?;
         }
-        symptom.map_or(Ok(()), |symptom| self.treat(&started, symptom, job, events))
+        disturbance.map_or(Ok(()), |disturbance| self.repeat_if_disturbed(&started, disturbance, job, events))
     }
 
-    fn count_usage(&mut self, job: &Job, status: Status, events: &mut impl Events) -> anyhow::Result<()> {
+    fn count_usage(&mut self, job: &Job, status: Status, run: &Started) {
         let Settings { node_count, time_limit, .. } = job.run.settings;
-        let before = std::mem::replace(&mut self.cpu_before, children_cpu());
+        // The next run may have ended since, and must not be charged to this one.
+        let cpu = run.progress.cpu_at_end().unwrap_or_else(children_cpu).max(self.cpu_before);
+        let before = std::mem::replace(&mut self.cpu_before, cpu);
         let starts = self.schedule.start_cost * u32::try_from(node_count).unwrap_or(u32::MAX);
         // Nodes use most of their CPU time while clients send operations.
-        let used = (self.cpu_before - before).saturating_sub(starts).div_duration_f64(time_limit);
-        let was_whole = matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues);
-        if was_whole {
-            self.pacing.count_usage(used);
-        }
-        // Runs that end together are charged with each other's time, so only a whole wave has the right mean.
-        match self.running.is_empty().then(|| self.pacing.resize(self.cores)).flatten() {
-            Some(cost) => events.on(Event::Paced(self.pacing.size(), Pace::Cost(cost))),
-            None => Ok(()),
+        let used = (cpu - before).saturating_sub(starts).div_duration_f64(time_limit);
+        if matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues) {
+            self.pacing.count_usage(job.run.batch_timeout, used);
         }
     }
 
@@ -342,7 +383,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if status != Status::Ok {
             return Ok(());
         }
-        while self.pacing.slow_down() {}
+        self.pacing.keep_apart();
         events.on(Event::Warned(&format!(
             "warning: {} passed alone, so runs stay apart from now on. Unless your nodes share a file or a port, \
              they may have a rare bug",
@@ -350,37 +391,37 @@ impl<E: Execute> Scheduler<'_, E> {
         )))
     }
 
-    /// Decides whether a run with `symptom` is repeated, and at which pace.
-    fn treat(
+    /// Decides whether a run with `disturbance` is repeated, and at which pace.
+    fn repeat_if_disturbed(
         &mut self,
         run: &Started,
-        symptom: Symptom,
+        disturbance: Disturbance,
         job: &Job,
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
-        if !run.had_company {
-            self.pacing.observe_alone(symptom);
+        if !run.was_beside_others {
+            self.pacing.observe_alone(disturbance);
             let before = self.queue.len();
             self.queue
-                .retain(|(_, repeats)| repeats.is_none_or(|symptom| self.pacing.suspects_company(symptom)));
+                .retain(|(_, repeats)| repeats.is_none_or(|disturbance| self.pacing.blames_other_runs(disturbance)));
             return if self.queue.len() < before {
                 events.on(Event::Noted("that happens to a run alone too, so no more are repeated"))
             } else {
                 Ok(())
             };
         }
-        if !self.pacing.suspects_company(symptom) {
+        if !self.pacing.blames_other_runs(disturbance) {
             return Ok(());
         }
-        if symptom == Symptom::Failed {
-            self.queue.push_front((run.index, Some(symptom)));
+        if disturbance == Disturbance::Failed {
+            self.queue.push_front((run.index, Some(disturbance)));
             return events.on(Event::Warned(&format!(
                 "{} failed beside other runs, and is tried alone, as with --jobs 1",
                 job.name
             )));
         }
-        self.queue.extend(run.repeats.is_none().then_some((run.index, Some(symptom))));
-        if Some(run.active.wave) > self.slowed_after && self.pacing.slow_down() {
+        self.queue.extend(run.repeats.is_none().then_some((run.index, Some(disturbance))));
+        if Some(run.active.wave) > self.slowed_after && self.pacing.step_back(&self.in_wave) {
             self.slowed_after = Some(self.wave.0);
             let repeated = self.queue.iter().filter(|(_, repeats)| repeats.is_some()).count();
             events.on(Event::Paced(self.pacing.size(), Pace::Repeated(repeated)))?;
@@ -394,9 +435,9 @@ struct Started {
     at: jiff::Timestamp,
     clock: Instant,
     active: Active,
-    had_company: bool,
-    /// The symptom of the attempt before.
-    repeats: Option<Symptom>,
+    was_beside_others: bool,
+    /// The disturbance of the attempt before.
+    repeats: Option<Disturbance>,
     progress: Progress,
     hold: Option<Hold>,
 }

@@ -2,13 +2,15 @@
 //!
 //! - Runs start in *waves*. Their clusters are launched in turn, and begin their operations together, since a launch
 //!   beside busy nodes shifts timers ([`bench_test::runner::hold`]).
-//! - A wave is as large as the processor time of the runs so far allows.
-//! - A run that was late or failed beside others is repeated with less company, unless that happens alone too.
+//! - A wave is as large as the processor time of its own runs allows, and the time that they take to launch.
+//! - A run that was late or failed beside others is repeated in a smaller wave, unless that happens alone too.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use super::jobs::{Jobs, affordable};
+use super::jobs::Jobs;
+use super::usage::{Timeout, Usage};
+use bench_test::parallel::cores;
 use crate::engine::Phase;
 use crate::record::attempts::RetryReason;
 
@@ -23,7 +25,7 @@ pub(super) struct Active {
 
 /// What went wrong in a run, if other runs can cause that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Symptom {
+pub(super) enum Disturbance {
     /// 1 % of its messages were this late.
     Late(Duration),
     SlowStart,
@@ -31,28 +33,28 @@ pub(super) enum Symptom {
     Failed,
 }
 
-impl Symptom {
+impl Disturbance {
     pub(super) fn retry_reason(self) -> RetryReason {
         match self {
-            Symptom::Late(_) => RetryReason::Late,
-            Symptom::SlowStart => RetryReason::SlowStart,
-            Symptom::Failed => RetryReason::FailedBesideOthers,
+            Disturbance::Late(_) => RetryReason::Late,
+            Disturbance::SlowStart => RetryReason::SlowStart,
+            Disturbance::Failed => RetryReason::FailedBesideOthers,
         }
     }
 }
 
 /// The pace of a sweep. The sweeps of one search pass it on.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Pacing {
     pub jobs: Jobs,
     /// If not, a run starts as soon as another has ended.
     pub has_waves: bool,
     /// Whether a wave starts while the one before waits for its final reads.
     pub overlaps: bool,
-    /// Whether the company of a run is our choice, and not that of `--jobs`, and so must not fail it.
+    /// Whether running beside others is our choice, and not that of `--jobs`, and so must not fail it.
     pub excuses_failures: bool,
-    /// The cores that the finished runs have used in all, and their number, if that decides the size of a wave.
-    usage: Option<(f64, u32)>,
+    /// `None` if the size of a wave is fixed.
+    usage: Option<Usage>,
     /// The highest lateness of a late run that had the machine to itself.
     lateness_alone: Duration,
 }
@@ -60,7 +62,7 @@ pub(crate) struct Pacing {
 impl Pacing {
     /// Creates the pace of runs that do not disturb each other.
     pub fn new(jobs: Jobs) -> Pacing {
-        let usage = jobs.now.is_none().then_some((0.0, 0));
+        let usage = jobs.now.is_none().then(|| Usage::new(cores().get()));
         Pacing {
             jobs,
             has_waves: false,
@@ -100,40 +102,76 @@ impl Pacing {
     }
 
     /// Counts a run that has `used` this many cores.
-    pub(super) fn count_usage(&mut self, used: f64) {
-        self.usage = self.usage.map(|(sum, runs)| (sum + used, runs + 1));
-    }
-
-    /// Sizes the next wave by the mean usage of all runs. Returns that mean if the size changes.
-    pub(super) fn resize(&mut self, cores: usize) -> Option<f64> {
-        let mean = self.usage.filter(|(_, runs)| *runs > 0).map(|(sum, runs)| sum / f64::from(runs))?;
-        let size = affordable(mean, cores as f64, self.jobs.most);
-        (self.jobs.now.replace(size) != Some(size)).then_some(mean)
-    }
-
-    /// Notes a symptom of a run that had no company.
-    pub(super) fn observe_alone(&mut self, symptom: Symptom) {
-        match symptom {
-            Symptom::Late(p99) => self.lateness_alone = self.lateness_alone.max(p99),
-            Symptom::SlowStart | Symptom::Failed => self.excuses_failures = false,
+    pub(super) fn count_usage(&mut self, timeout: Timeout, used: f64) {
+        if let Some(usage) = &mut self.usage {
+            usage.count(timeout, used);
         }
     }
 
-    /// Returns whether a run's company may be the cause of its symptom.
-    pub(super) fn suspects_company(&self, symptom: Symptom) -> bool {
-        match symptom {
-            Symptom::Late(p99) => p99 > 2 * self.lateness_alone,
-            Symptom::SlowStart => true,
-            Symptom::Failed => self.excuses_failures,
+    /// Keeps waves so small that the first cluster waits no longer than `patience` for the others, each of which takes
+    /// `launch`. Returns whether that lowers the limit.
+    pub(super) fn count_launch(&mut self, launch: Duration, patience: Duration, cores: usize) -> bool {
+        let turns = 1.0 + patience.div_duration_f64(launch).floor();
+        let most = NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize).unwrap_or(NonZeroUsize::MIN);
+        let is_lower = self.usage.is_some() && most < self.jobs.most;
+        if is_lower {
+            self.jobs.most = most;
+        }
+        is_lower
+    }
+
+    /// Returns whether a wave has room for this many runs with one timeout.
+    pub(crate) fn has_room(&self, timeout: Timeout, runs: usize) -> bool {
+        let is_affordable = |usage: &Usage| usage.fitting(std::iter::repeat_n(timeout, runs)) == runs;
+        runs <= self.jobs.most.get() && self.usage.as_ref().is_some_and(is_affordable)
+    }
+
+    /// Sizes a wave that begins with the `next` runs. Returns the cores of the first if the size changes.
+    pub(super) fn resize(&mut self, next: &[Timeout]) -> Option<f64> {
+        let usage = self.usage.as_ref()?;
+        let cores = usage.cores_of(*next.first()?)?;
+        // The last runs of a sweep say nothing about the size, so they are continued.
+        let fitting = usage.fitting(next.iter().copied().cycle().take(self.jobs.most.get()));
+        let size = NonZeroUsize::new(fitting).unwrap_or(NonZeroUsize::MIN);
+        (self.jobs.now.replace(size) != Some(size)).then_some(cores)
+    }
+
+    /// Notes a disturbance of a run that was alone.
+    pub(super) fn observe_alone(&mut self, disturbance: Disturbance) {
+        match disturbance {
+            Disturbance::Late(p99) => self.lateness_alone = self.lateness_alone.max(p99),
+            Disturbance::SlowStart | Disturbance::Failed => self.excuses_failures = false,
         }
     }
 
-    /// Gives up the overlap, or else halves the waves. Returns false if runs are strictly apart already.
-    pub(super) fn slow_down(&mut self) -> bool {
+    /// Returns whether other runs may be the cause of a disturbance.
+    pub(super) fn blames_other_runs(&self, disturbance: Disturbance) -> bool {
+        match disturbance {
+            Disturbance::Late(p99) => p99 > 2 * self.lateness_alone,
+            Disturbance::SlowStart => true,
+            Disturbance::Failed => self.excuses_failures,
+        }
+    }
+
+    /// Gives up one thing after a `wave` that was too much: the overlap, or else one run. Returns false if runs are
+    /// strictly apart already.
+    pub(super) fn step_back(&mut self, wave: &[Timeout]) -> bool {
         if std::mem::take(&mut self.overlaps) {
             return true;
         }
-        NonZeroUsize::new(self.size().get() / 2).map(|half| self.jobs = Jobs::fixed(half)).is_some()
+        let Some(fewer) = NonZeroUsize::new(wave.len().min(self.size().get()).saturating_sub(1)) else { return false };
+        match &mut self.usage {
+            Some(usage) => usage.step_back(wave),
+            None => self.jobs.most = fewer,
+        }
+        self.jobs.now = Some(fewer);
+        true
+    }
+
+    pub(super) fn keep_apart(&mut self) {
+        self.overlaps = false;
+        self.usage = None;
+        self.jobs = Jobs::fixed(NonZeroUsize::MIN);
     }
 
     /// Returns how long a run of the duration `each` holds up the next wave.

@@ -6,7 +6,6 @@ use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 use tokio::sync::watch;
 
-use super::jobs::affordable;
 use super::*;
 use crate::spec::SweepSpec;
 
@@ -181,7 +180,7 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let mut pacing = Pacing::new(at_once);
     (pacing.overlaps, pacing.has_waves, pacing.excuses_failures) =
         (log.overlaps, log.overlaps || log.has_waves, log.excuses_failures);
-    let schedule = Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None };
+    let schedule = Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None, guest: None };
     let (sender, receiver) = watch::channel(Stop::No);
     if let Some((_, stop)) = &mut log.stop_at {
         *stop = sender;
@@ -228,9 +227,6 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
         "{:?}",
         bench.log.lines
     );
-    let of = |cores, available| affordable(cores, available, NonZeroUsize::new(8).unwrap()).get();
-    // Three quarters of two cores: eight cheap runs, four that take a third of a core each, one that takes all.
-    assert_eq!([of(0.0, 2.0), of(0.1, 2.0), of(0.33, 2.0), of(1.9, 2.0)], [8, 8, 4, 1]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -264,10 +260,10 @@ async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_l
     let (eight, waves) =
         (Jobs::fixed(NonZeroUsize::new(8).unwrap()), || Log { has_waves: true, ..Log::default() });
     let log = bench(&[99; 8], 4, waves()).await.log;
-    assert_eq!((log.late, &log.attempts[..]), (2, &[1, 1, 1, 1, 1, 1, 1, 1, 2, 2][..]), "{:?}", log.lines);
+    assert_eq!((log.late, &log.attempts[..]), (3, &[1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2][..]), "{:?}", log.lines);
     assert_eq!(
         log.lines.iter().filter(|line| line.ends_with(" at a time")).collect::<Vec<_>>(),
-        ["2 at a time"]
+        ["3 at a time", "2 at a time"]
     );
     let always_late = bench(&[89; 8], 2, waves()).await.log;
     assert_eq!((always_late.late, always_late.attempts), (8, vec![1; 8]));
@@ -298,8 +294,7 @@ async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
         pacing: Pacing::new(jobs_of_one),
         start_cost: Duration::ZERO,
         deadline: Some(Duration::from_secs(1)),
-        latest_start: None,
-    };
+        latest_start: None, guest: None };
     let folder = tempfile::tempdir().unwrap();
     let job = &jobs(&[10], folder.path())[0];
     let request = prepare(job, job.node.clone(), &schedule, &Mock::default()).unwrap();
@@ -339,6 +334,7 @@ async fn no_run_starts_after_the_latest_start() {
         start_cost: Duration::ZERO,
         deadline: None,
         latest_start,
+        guest: None,
     };
     let mut log = Log::default();
     let mock = Arc::new(Mock::default());
@@ -367,4 +363,16 @@ async fn a_result_that_cannot_be_kept_ends_the_sweep() {
     let bench = bench(&[10, 20, 30], 1, Log { fail_at: Some(1), ..Log::default() }).await;
     assert_eq!(bench.result.unwrap_err().to_string(), "the disk is full");
     assert_eq!(bench.log.lines.last().unwrap(), "end 1 invalid");
+}
+
+#[test]
+fn a_slow_launch_limits_a_wave_unless_its_size_is_given() {
+    let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
+    let most = |jobs: Jobs, launch_ms: u64| {
+        let mut pacing = Pacing::new(jobs);
+        pacing.count_launch(Duration::from_millis(launch_ms), Duration::from_secs(1), 2);
+        pacing.jobs.most.get()
+    };
+    assert_eq!([100, 400, 3000].map(|ms| most(Jobs { now: None, ..eight }, ms)), [8, 3, 1]);
+    assert_eq!(most(eight, 3000), 8);
 }

@@ -1,0 +1,78 @@
+//! How many cores the runs of a sweep take, and so how many of them fit into a wave.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
+/// cores are busy.
+const MAX_CPU_SHARE: f64 = 0.75;
+/// No run is free, so that a smaller budget always ends in smaller waves.
+const MIN_CORES: f64 = 0.01;
+
+/// The batch timeout of a run, if it has one.
+pub(super) type Timeout = Option<Duration>;
+
+#[derive(Clone, Debug)]
+pub(super) struct Usage {
+    /// The cores that each finished run has used.
+    measured: BTreeMap<Timeout, Vec<f64>>,
+    /// The cores that a wave may use.
+    budget: f64,
+}
+
+impl Usage {
+    pub fn new(cores: usize) -> Usage {
+        Usage { measured: BTreeMap::new(), budget: MAX_CPU_SHARE * cores as f64 }
+    }
+
+    pub fn count(&mut self, timeout: Timeout, cores: f64) {
+        self.measured.entry(timeout).or_default().push(cores.max(MIN_CORES));
+    }
+
+    /// Estimates the cores of a run. The cost falls with the timeout, so that of the next shorter one is a bound.
+    pub fn cores_of(&self, timeout: Timeout) -> Option<f64> {
+        let (_, runs) = self.measured.range(..=timeout).next_back().or(self.measured.first_key_value())?;
+        Some(runs.iter().sum::<f64>() / runs.len() as f64)
+    }
+
+    /// Returns how many of the `next` runs fit into a wave. Before any has been measured, none does.
+    pub fn fitting(&self, next: impl Iterator<Item = Timeout>) -> usize {
+        let mut left = self.budget;
+        let fits = |cores: &f64| {
+            left -= cores;
+            left >= 0.0
+        };
+        next.map_while(|timeout| self.cores_of(timeout)).take_while(fits).count()
+    }
+
+    /// Lowers the budget to that of one run fewer than a `wave` that was too much.
+    pub fn step_back(&mut self, wave: &[Timeout]) {
+        let cores: f64 = wave.iter().filter_map(|timeout| self.cores_of(*timeout)).sum();
+        // Half a run is to spare, or the noise in the estimates would cost a second run.
+        let share = (wave.len() as f64 - 0.5) / wave.len() as f64;
+        self.budget = cores.min(self.budget) * share;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn timeouts(list: &[u64]) -> Vec<Timeout> {
+        list.iter().map(|&ms| Some(Duration::from_millis(ms))).collect()
+    }
+
+    #[test]
+    fn a_wave_is_sized_by_its_own_runs_and_steps_back_by_one() {
+        let mut usage = Usage::new(2);
+        let fitting = |usage: &Usage, list: &[u64]| usage.fitting(timeouts(list).into_iter());
+        assert_eq!(fitting(&usage, &[50; 8]), 0);
+        usage.count(timeouts(&[50])[0], 0.6);
+        assert_eq!(fitting(&usage, &[300; 8]), 2);
+        usage.count(timeouts(&[200])[0], 0.25);
+        assert_eq!([&[10; 8], &[300; 8]].map(|next| fitting(&usage, next)), [2, 6]);
+        assert_eq!(fitting(&usage, &[300, 50, 300, 300, 300]), 4);
+        usage.step_back(&timeouts(&[300; 6]));
+        assert_eq!(fitting(&usage, &[300; 8]), 5);
+    }
+}
