@@ -20,7 +20,7 @@ type message struct {
 		NodeID  string   `json:"node_id"`  // init
 		NodeIDs []string `json:"node_ids"` // init
 		Message int      // broadcast
-		Values  []int    // batch, batch_ok
+		Values  []int    // values, values_ok
 	}
 }
 
@@ -28,14 +28,14 @@ var (
 	mu     sync.Mutex // guards the variables below, and stdout
 	self   string
 	seen   = map[int]bool{}
-	outbox = map[string]map[int]bool{} // for each peer, the values to send to it
+	outbox = map[string]map[int]bool{} // for each peer, the values that it has not confirmed
 )
 
-const batchTimeout = 200 * time.Millisecond
+const interval = 1000 * time.Millisecond
 
 func main() {
 	go func() {
-		for range time.Tick(batchTimeout) {
+		for range time.Tick(interval) {
 			flush()
 		}
 	}()
@@ -61,17 +61,17 @@ func handle(request message) {
 		}
 	case "broadcast":
 		seen[body.Message] = true
-		for _, values := range outbox {
-			values[body.Message] = true
+		for peer := range outbox {
+			send(peer, object{"type": "values", "values": []int{body.Message}})
 		}
 	case "read":
 		reply["messages"] = keys(seen)
-	case "batch":
+	case "values":
 		for _, value := range body.Values {
 			seen[value] = true
 		}
 		reply["values"] = body.Values
-	case "batch_ok":
+	case "values_ok":
 		for _, value := range body.Values {
 			delete(outbox[request.Src], value)
 		}
@@ -80,13 +80,13 @@ func handle(request message) {
 	send(request.Src, reply)
 }
 
+// flush sends each peer the values in its outbox.
 func flush() {
 	mu.Lock()
 	defer mu.Unlock()
 	for peer, values := range outbox {
 		if len(values) > 0 {
-			send(peer, object{"type": "batch", "values": keys(values)})
-			outbox[peer] = map[int]bool{}
+			send(peer, object{"type": "values", "values": keys(values)})
 		}
 	}
 }

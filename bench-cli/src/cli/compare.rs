@@ -140,14 +140,14 @@ const SCREEN_LINES: usize = 20;
 /// What remains of a comparison after its report.
 pub(super) struct Outcome {
     status: ExitCode,
-    /// The verdicts, if they have scrolled out of sight.
-    reminder: Option<String>,
+    /// The verdicts, if they would have scrolled out of sight at the top.
+    closing: Option<String>,
 }
 
 impl Outcome {
     /// Ends the output with the verdicts, and returns the exit status.
     pub(super) fn finish(self) -> ExitCode {
-        self.reminder.iter().for_each(|verdicts| out!("\n{verdicts}"));
+        self.closing.iter().for_each(|verdicts| out!("\n{verdicts}"));
         self.status
     }
 }
@@ -270,7 +270,7 @@ pub(super) fn report(
     let slopes: Vec<_> = size_sections.chain(reported().filter_map(beside_first)).collect();
     let width = output::prose_width();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
-    let mut reminder = None;
+    let mut closing = None;
     match args.format {
         DifferencesFormat::Text => {
             let verdicts =
@@ -280,15 +280,19 @@ pub(super) fn report(
                 .unwrap_or_default();
             let failed: String = failed.iter().map(|line| wrapped(line, width)).collect();
             let [first, last] = args.place_designs(best);
-            let text = format!(
-                "{first}{verdicts}\n{}{}{}{last}{failed}",
+            let details = format!(
+                "{}{}{}{last}{failed}",
                 prose.text(width),
                 formats::terminal::comparison::sections_text(&slopes, width),
                 formats::terminal::comparison::text(&comparisons, shown, width)
             );
-            outln!("{}", text.trim_matches('\n'));
-            let has_scrolled = terminal::columns().is_some() && text.lines().count() > SCREEN_LINES;
-            reminder = Some(verdicts).filter(|verdicts| has_scrolled && !verdicts.is_empty());
+            let text = format!("{first}{verdicts}\n{details}");
+            if terminal::columns().is_some() && text.lines().count() > SCREEN_LINES && !verdicts.is_empty() {
+                outln!("{}", format!("{first}{details}").trim_matches('\n'));
+                closing = Some(verdicts);
+            } else {
+                outln!("{}", text.trim_matches('\n'));
+            }
         }
         DifferencesFormat::Json => {
             let sizes: Vec<_> =
@@ -316,7 +320,7 @@ pub(super) fn report(
         // The document usually goes into a file, and the job's log should say why it failed.
         errln!("{}", answers(gate::text).trim_end());
     }
-    Ok(Outcome { status: gate::exit_status(&gates), reminder })
+    Ok(Outcome { status: gate::exit_status(&gates), closing })
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {

@@ -35,6 +35,7 @@ mod simulate;
 mod soak;
 #[cfg(simulated)]
 mod source;
+mod source_choice;
 mod source_rule;
 mod statistical;
 mod sweep;

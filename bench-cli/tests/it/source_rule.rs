@@ -125,6 +125,14 @@ fn cargo_builds_a_workspace_or_an_absolute_dependency() {
 }
 
 #[test]
+fn a_build_command_shares_no_folder_of_cargo_with_the_user() {
+    let layout = r#"cd app; mkdir src .cargo; echo old >word.txt; printf '[package]\nname = "app"\nedition = "2021"\n' >Cargo.toml
+        printf 'const WAIT: u64 = 100;\nfn main() { eprintln!("waits {WAIT} {}", include_str!("../word.txt")) }\n' >src/main.rs
+        printf '[build]\nbuild-dir = "%s/../builds"\n' $PWD >.cargo/config.toml"#;
+    assert_rule(layout, "--source . --build 'cargo build' --bin target/debug/app", "cargo run -q");
+}
+
+#[test]
 fn go_builds_a_workspace_with_links_and_embedded_files() {
     if !has(Tool::Go) {
         return;
@@ -149,10 +157,23 @@ fn python_starts_as_its_author_starts_it() {
         (r#"node 'sys.path.append(os.path.join(here, "..", "lib")); from pace import WAIT' 'main()' >app/node.py"#.to_owned(), "./node.py"),
         ("ln -s ../lib app; node 'from lib.pace import WAIT' 'main()' >app/node; chmod +x app/node".to_owned(), "./node"),
         (format!("{package}; node 'from .pace import WAIT' 'main()' >pack/__main__.py"), "-m pack"),
+        // The project's root is not on the path, and an import may span lines.
+        (r#"mv lib app; echo 'exit(1)' >random.py; touch pyproject.toml; node "$(printf 'import random\nfrom lib import (\n pace,\n)\nWAIT_COPY = pace.WAIT')" 'main()' | sed 's/, WAIT,/, WAIT_COPY,/' >app/node.py"#.to_owned(), "./node.py"),
         (format!("{package}; {entry}; node 'from .pace import WAIT' >pack/server.py"), "-c 'from pack.server import *; main()'"),
     ] {
         assert_rule(&format!("{node}; {layout}"), "--source .", &format!("python3 -B {arguments}"));
     }
+}
+
+#[test]
+fn a_package_that_is_installed_for_editing_is_varied_too() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let layout = r#"python3 -m venv --without-pip .venv; mkdir lib; echo 'WAIT = 100' >lib/pace.py; echo 'word = "old"' >app/word.py
+        echo 'exit(1)' >lib/random.py; echo $PWD/lib >$(echo .venv/lib/*/site-packages)/lib.pth
+        printf 'import random, sys, pace, word  # init_ok\nprint("waits", pace.WAIT, word.word, file=sys.stderr)\n' >app/node.py"#;
+    assert_rule(layout, "--source .", "../.venv/bin/python -B node.py");
 }
 
 #[test]

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use bench_sweep::analysis::{Series, Warning};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
 use bench_harness::checker::Validity;
+use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::import::StoredRun;
+use bench_sweep::record::RunRecord;
 use bench_sweep::record::{Metrics, results};
+use bench_sweep::spec::Limits;
 use bench_sweep::spec::RunSpec;
 use bench_test::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
 use bench_test::errln;
@@ -29,7 +29,12 @@ impl Stored {
         let stored = StoredRun::at(&if path.is_dir() { folder_of_run(path) } else { path.to_owned() })?;
         let run = stored.spec().ok()?;
         let metrics = results::read(&stored.results(), run.settings.workload).ok()?;
-        Some(Stored { run, metrics, record: stored.record().ok(), has_history: stored.path.join("history.edn").exists() })
+        Some(Stored {
+            run,
+            metrics,
+            record: stored.record().ok(),
+            has_history: stored.path.join("history.edn").exists(),
+        })
     }
 
     /// Returns the stored verdict, if there is no history to check.
@@ -98,7 +103,9 @@ pub(super) fn report(stored: Option<&Stored>, challenge: Option<&'static Challen
             status
         }
         Some(stored) if stored.is_excused(challenge) => {
-            errln!("Cannot decide challenge {name}: the late messages may be why the run misses a limit. Repeat it.");
+            errln!(
+                "Cannot decide challenge {name}: the late messages may be why the run misses a limit. Repeat it."
+            );
             Validity::Unknown.exit_status()
         }
         Some(stored) if stored.judge(challenge) => status,

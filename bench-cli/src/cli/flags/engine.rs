@@ -131,10 +131,7 @@ impl EngineArgs {
             EngineSource::Auto => probe::simulates_workload(&node, &run.settings),
         };
         let Err(reason) = probed else { return Ok(chosen.text) };
-        ensure!(
-            chosen.source != EngineSource::Flag,
-            UsageError::new(format!("{reason}; use --engine embedded"))
-        );
+        ensure!(chosen.source != EngineSource::Flag, UsageError::new(format!("{reason}; use --real-time")));
         spec.engine = EngineKind::Embedded;
         let lacking =
             || UsageError::new(format!("{reason}; but only simulated time has --noise, so leave it out"));

@@ -49,10 +49,19 @@ pub(crate) struct Reports<'a> {
 impl Reports<'_> {
     /// Writes the plots, the report and the patches of a sweep, and prints its tables and its answer.
     pub fn publish(&self, ended: &SweepResult) -> anyhow::Result<()> {
+        self.publish_with_size(ended, None)
+    }
+
+    /// Like [`Reports::publish`]. With the sweep's `options`, it also says how large the folder is.
+    pub fn publish_with_size(&self, ended: &SweepResult, options: Option<&Options>) -> anyhow::Result<()> {
         signals::mark_runs_finished();
         self.conclude(ended, |conclusions, write| {
-            print(conclusions, Some(&ended.spec), self.directory, self.extent);
-            write().map(|written| written.print(self.extent))
+            print_tables(conclusions, self.directory, self.extent);
+            let written = write().map(|written| written.print(self.extent));
+            options.iter().for_each(|options| print_size(&ended.records, options));
+            // The answer comes last, and even if a file could not be written.
+            print_advice(conclusions, Some(&ended.spec), self.directory, self.extent);
+            written
         })
     }
 
@@ -110,13 +119,10 @@ pub(crate) fn print_advice(
 ) {
     let why_no_verdict =
         limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
-    match extent {
-        Extent::Files => return,
-        Extent::Brief => {
-            answer::print(&bench_report::sentences::answer::all(conclusions), conclusions, folder)
-        }
-        Extent::Full => {}
+    if extent == Extent::Files {
+        return;
     }
+    let directory = folder;
     let (folder, start) = as_argument(folder, spec);
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
     let has_answer = conclusions.scenarios().len() == 1
@@ -128,9 +134,10 @@ pub(crate) fn print_advice(
             .collect();
         let command =
             format!("bench-cli confirm {} --engine maelstrom --runs 3{limits}", shell::quote(&folder));
-        outln!("to confirm it under Maelstrom: {}", invocation::as_typed(&command, start.as_deref()));
+        outln!("to confirm the answer under Maelstrom: {}", invocation::as_typed(&command, start.as_deref()));
     }
     if extent == Extent::Brief {
+        answer::print(&bench_report::sentences::answer::all(conclusions), conclusions, directory);
         if let Some(command) = next_steps::most_useful(conclusions, described) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }

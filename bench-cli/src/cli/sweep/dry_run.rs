@@ -42,12 +42,6 @@ fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -
     };
     runs.iter().try_for_each(|run| ensure_valid_settings(&run.settings))?;
     let commands = sweep::commands(spec, &runs, options)?;
-    for ((name, command), run) in commands.iter().zip(&runs) {
-        match command {
-            Some(command) => outln!("{command}"),
-            None => outln!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
-        }
-    }
     let engine = Engine::new(spec.engine, &options.programs)?;
     let jobs = options.jobs_of(&engine, &spec.node);
     let stored = (options.existing != Existing::Replace).then(|| StoredSweep::read(&options.directory).ok());
@@ -81,5 +75,11 @@ fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -
         _ => format!(", would take about {}", rounded(duration)),
     };
     errln!("{}, {}{time}; nothing was done", count(all, "run"), describe_parallelism(jobs, all));
+    for ((name, command), run) in commands.iter().zip(&runs) {
+        match command {
+            Some(command) => outln!("{command}"),
+            None => outln!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
+        }
+    }
     Ok(ExitCode::SUCCESS)
 }

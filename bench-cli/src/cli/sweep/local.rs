@@ -19,7 +19,7 @@ use crate::cli::output::Reports;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::live::LiveReport;
 use crate::cli::output::progress::Screen;
-use crate::cli::{output, signals};
+use crate::cli::signals;
 
 /// The default seed of a sharded sweep. All shards need the same seed, but cannot communicate.
 const SHARD_SEED: u64 = 1;
@@ -121,8 +121,7 @@ impl LocalSweep {
             if matches!(end, End::Finished) && question.needs_runs() {
                 return self.answer(args, question, reports);
             }
-            reports.publish(sweep)?;
-            output::print_size(&sweep.records, &self.options);
+            reports.publish_with_size(sweep, Some(&self.options))?;
         }
         Ok(false)
     }
@@ -136,14 +135,13 @@ impl LocalSweep {
         let freedom = args.description.freedom(&self.spec, &self.options.kept_node, &args.settings);
         if let Err(error) = question.answer(freedom, &mut screen) {
             // The answer names the checks that it lacks.
-            errln!("warning: the runs after the grid have ended early: {error:#}");
+            errln!("warning: the runs after the listed values have ended early: {error:#}");
         }
         drop(screen);
         signals::mark_runs_finished();
         question.store_patches()?;
         if self.options.stop.current() != Stop::Now {
-            reports.publish(grid)?;
-            output::print_size(&grid.records, &self.options);
+            reports.publish_with_size(grid, Some(&self.options))?;
         }
         Ok(self.options.stop.current() != Stop::No)
     }

@@ -144,7 +144,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     let ended = measure(spec, Runs::UnlessFutile, options, &mut screen, commands)?;
     if sweep.report(args, &ended, &screen)? {
         errln!(
-            "interrupted: the grid and its report are complete; to resume the search:\n  {}",
+            "interrupted: the listed values and their report are complete; to resume the search:\n  {}",
             commands.resume
         );
         return Ok(ExitCode::from(INTERRUPTED));
@@ -195,6 +195,7 @@ fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: O
     let status = gate::ungated_status(&stored, &runs);
     if status == ExitCode::SUCCESS
         && args.shard.is_none()
+        && runs.with_batcher.is_none()
         && let Some(spec) = &stored.spec
         && let Some(condition) = unmet(&conclude(&runs, View::new(&spec.limits)))
     {

@@ -62,7 +62,7 @@ A configuration has one value for each parameter. tune chooses among the listed 
 also tries values between them. Settings other than the topology are not chosen: each combination of them gets its own \
 search and answer.
 
-First, it runs a coarse grid once. It drops configurations that miss a limit or are significantly worse than the best, \
+First, it runs a few values once. It drops configurations that miss a limit or are significantly worse than the best, \
 repeats the others, and tries values around the best. The search ends with one configuration that meets the limits with \
 room to spare. Then fresh runs on the engine of --engine check it. Their folders are check-1, check-2 \
 and so on.
@@ -133,7 +133,7 @@ const STRATEGIES: &str = "hub,direct";
 fn repetitions_help() -> String {
     let [simulated, real] = [EngineKind::Simulated, EngineKind::Embedded].map(tune::check_runs);
     format!(
-        "Number of fresh runs that check the answer [default: that of --spec, else {simulated} of the bundled node in \
+        "Least number of fresh runs that check the answer [default: that of --spec, else {simulated} of the bundled node in \
          simulated time, else {real}]"
     )
 }

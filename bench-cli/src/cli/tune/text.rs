@@ -47,7 +47,7 @@ pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Resul
         Some(Budget::Time(time)) => format!("up to {} with search and check", rounded(time)),
         None => "until further runs are unlikely to confirm a better one".to_owned(),
     };
-    outln!("race: repeat those that may be best, {end}");
+    outln!("search: repeat those that may be best, {end}");
     let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
     outln!("check: {fresh} of the best one on the {} engine", spec.sweep.engine);
     Ok(())
@@ -105,7 +105,7 @@ pub(super) fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
         count(found.checks, "run")
     ));
     let why = match found.ending {
-        Ending::Settled => "further runs are unlikely to confirm a clearly better configuration",
+        Ending::Settled => return,
         Ending::Budget => {
             "the budget is used up; with a larger one, the same command may find a better configuration"
         }
@@ -127,19 +127,22 @@ pub(super) fn print_answer(
     print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
     let limits = spec.limits.at(found.searched.records.iter().map(RunRecord::settings));
     if let Some(recommendation) = &found.recommended {
-        print_recommendation(recommendation, &series, &found.searched.spec, &spec.limits);
+        print_recommendation(recommendation, &series, &found.searched.spec, &spec.limits, extent);
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
         print_edge(recommendation, &found.searched.spec, spec, directory);
         // The user's node is kept away from the limits on purpose.
         if spec.sweep.node == Node::Bundled {
             print_near_miss(recommendation, &series, &found.searched.spec, spec);
         }
-        let id = recommendation.sweep.first_run().ok().map(|run| run.configuration());
+        let run = recommendation.sweep.first_run().ok();
+        let id = run.as_ref().map(RunSpec::configuration);
         for (_, decision) in conclusions.decisions() {
             if decision.recommendation().map(|best| best.run().configuration()) == id {
                 output::answer::print(&answer::lines(decision, conclusions), conclusions, directory);
             }
         }
+        let disclaimer = spec.limits.disclaimer(run.iter().map(|run| &run.settings));
+        disclaimer.iter().for_each(|text| print_sentence(&format!("this is {text}")));
         return;
     }
     if found.checks > 0 {
@@ -172,23 +175,25 @@ fn print_recommendation(
     series: &[Series<'_>],
     searched: &SweepSpec,
     limits: &Limits,
+    extent: Extent,
 ) {
     let Recommendation { configuration, sweep } = recommendation;
-    outln!("\nrecommended: {}", describe_configuration(sweep, searched));
-    let run = sweep.first_run().ok();
-    let settings = || run.iter().map(|run| &run.settings);
-    print_sentence(&format!("  meets {}", limits.at(settings())));
-    limits.disclaimer(settings()).iter().for_each(|text| print_sentence(&format!("  this is {text}")));
-    let id = run.as_ref().map(RunSpec::configuration);
-    let runs = series
-        .iter()
-        .flat_map(|one| one.records.iter().copied())
-        .filter(|one| Some(one.run.configuration()) == id);
-    print_sentence(&format!(
-        "  {}: {}",
-        searched.engine,
-        answer::medians(&configuration.configuration(), &runs.collect::<Vec<_>>())
-    ));
+    // Scripts look for this line. A reader gets the answer once, at the end.
+    if extent == Extent::Full || !std::io::stdout().is_terminal() {
+        outln!("\nrecommended: {}", describe_configuration(sweep, searched));
+    }
+    if extent == Extent::Full {
+        let run = sweep.first_run().ok();
+        print_sentence(&format!("  meets {}", limits.at(run.iter().map(|run| &run.settings))));
+        let id = run.as_ref().map(RunSpec::configuration);
+        let records = series.iter().flat_map(|series| series.records.iter().copied());
+        let runs: Vec<&RunRecord> = records.filter(|record| Some(record.run.configuration()) == id).collect();
+        print_sentence(&format!(
+            "  {}: {}",
+            searched.engine,
+            answer::medians(&configuration.configuration(), &runs)
+        ));
+    }
     outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
     if let Some(command) = sweep.test_command(&invocation::program(), limits) {
         outln!("  to test it: {command}");

@@ -259,7 +259,7 @@ impl<'a> LatencyPanel<'a> {
         if self.curves.iter().any(|curve| !curve.further.is_empty()) {
             rows.extend(KeyRow::wrapped(
                 Some(KeySymbol::Hollow),
-                "hollow: run after the grid, not fitted",
+                "hollow: run of the search, not fitted",
                 "",
                 width,
             ));

@@ -109,8 +109,8 @@ pub(super) fn render(
     }))
 }
 
-/// Gives a series the same marker in all sweeps, and each a colour of its own. If there are too few colours, a series
-/// keeps its colour too, and dashes tell the sweeps apart: the first is dashed, and the last is solid.
+/// Gives each series of each sweep a look of its own. If there are too few colours, a series keeps its look in all
+/// sweeps, and dashes tell the sweeps apart: the first is dashed, and the last is solid.
 fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     const EARLIER: [(i32, i32); 4] = [(6, 4), (2, 3), (14, 4), (3, 8)];
     let mut distinct: Vec<&Series<'_>> = Vec::new();
@@ -126,15 +126,12 @@ fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     };
     let all =
         sweeps.iter().enumerate().flat_map(|(index, (_, series))| series.iter().map(move |one| (index, one)));
-    let looks: Vec<Look> = all.map(|(index, series)| look(index, series)).collect();
-    match looks.len() <= style::DESIGNS.len() {
-        true => looks
-            .iter()
-            .zip(style::DESIGNS)
-            .map(|(look, colour)| Look { colour, dash: None, ..*look })
-            .collect(),
-        false => looks,
+    if all.clone().count() > style::MAX_COLOURS {
+        return all.map(|(index, series)| look(index, series)).collect();
     }
+    // The other plots of these sweeps choose the same colours.
+    let coloured = style::of_series(all.map(|(_, series)| series));
+    coloured.into_iter().map(|look| Look { dash: None, ..look }).collect()
 }
 
 /// Returns the title and axes of each chart, which cover its runs and its `limits`.

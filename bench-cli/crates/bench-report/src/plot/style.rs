@@ -97,7 +97,7 @@ pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Lo
     let mut taken = BTreeSet::new();
     let mut others = 0;
     let look = |series: &Series<'_>| {
-        let own = series.strategy().and_then(of_strategy).filter(|_| taken.insert(series.subject.clone()));
+        let own = series.strategy().filter(|strategy| taken.insert(strategy.name())).and_then(of_strategy);
         own.unwrap_or_else(|| {
             others += 1;
             of_other(others - 1)
@@ -118,15 +118,15 @@ pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
 }
 
 fn of_other(index: usize) -> Look {
-    const COLOURS: [Colour; 5] = [ORANGE, SKY, BROWN, PINK, TEAL];
+    const COLOURS: [Colour; MAX_COLOURS] = [ORANGE, SKY, BROWN, PINK, TEAL];
     const MARKERS: [Marker; 4] = [Marker::Diamond, Marker::Triangle, Marker::Square, Marker::Circle];
     const DASHES: [Option<(i32, i32)>; 4] = [Some((2, 3)), Some((12, 4)), Some((5, 4)), None];
     let of_four = index % MARKERS.len();
     Look { colour: COLOURS[index % COLOURS.len()], marker: MARKERS[of_four], dash: DASHES[of_four] }
 }
 
-/// The colours of designs that are compared, the strongest first.
-pub(super) const DESIGNS: [Colour; 8] = [BLUE, VERMILION, GREEN, BROWN, PINK, TEAL, ORANGE, SKY];
+/// How many series without a strategy have colours of their own.
+pub(super) const MAX_COLOURS: usize = 5;
 
 /// The light end of the sequential colour scale.
 pub const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);

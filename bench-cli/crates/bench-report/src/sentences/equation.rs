@@ -1,6 +1,6 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
-use bench_sweep::analysis::caveat::{self, Caveat};
+use bench_sweep::analysis::caveat::{self};
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
@@ -80,12 +80,6 @@ fn rounded(value: f64, margin: f64, max_step: f64) -> String {
     let margin = (margin / step - 1e-9).ceil() * step + 0.0;
     // Adding zero turns -0 into 0.
     format!("{:.decimals$} ± {margin:.decimals$}", (value / step).round() * step + 0.0)
-}
-
-/// Returns what limits a line: the range that it was fitted on if that leaves out runs, and its [`Caveat`].
-pub(crate) fn caveats(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Vec<String> {
-    let caveat = Caveat::of(series, quantile, fit).map(|caveat| caveat.with_advice(series));
-    fitted_range(series, fit).into_iter().chain(caveat).collect()
 }
 
 /// Names the range that a line was fitted on, if that leaves out runs.

@@ -1,6 +1,7 @@
 //! The fitted lines of a sweep in words. The terminal and the top of `report.html` share them.
 
 use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::caveat::{self, Caveat};
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::Quantile;
 
@@ -23,8 +24,12 @@ impl<'a> Lines<'a> {
         let series = curve.series();
         let line = |quantile| match curve.fit(quantile) {
             Ok(fit) => {
-                let caveats = equation::caveats(series, quantile, fit);
-                Some([vec![equation::equation(series, quantile, fit)], caveats].concat().join("; "))
+                let doubt =
+                    Caveat::of(series, quantile, fit).filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
+                let mut clauses = vec![equation::equation(series, quantile, fit)];
+                clauses.extend(equation::fitted_range(series, fit));
+                clauses.extend(doubt.map(|caveat| caveat.with_advice(series)));
+                Some(clauses.join("; "))
             }
             Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
             Err(_) => equation::constant(series, quantile),
@@ -36,11 +41,17 @@ impl<'a> Lines<'a> {
             quantiles.extend(present([Quantile::P95, Quantile::P99]));
             quantiles.sort();
         }
+        let fits: Vec<_> =
+            quantiles.iter().filter_map(|&quantile| Some((quantile, curve.fit(quantile).ok()?))).collect();
         let mut equations: Vec<String> = match quantiles.is_empty() {
             true => equation::of_messages(series).into_iter().collect(),
             false => quantiles.into_iter().filter_map(line).collect(),
         };
         equations.dedup();
+        if let Some((last, range)) = equations.last_mut().zip(caveat::where_lines_hold(series, &fits)) {
+            let subject = if fits.len() > 1 && range != "not linear" { "both are " } else { "" };
+            *last = format!("{last}; {subject}{range}");
+        }
         Lines { series: &series.name, equations, cause: curve.cause() }
     }
 }

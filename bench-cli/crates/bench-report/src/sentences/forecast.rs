@@ -19,6 +19,10 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
     }
     let figures = figures(node, &goal);
     match decision.remedy() {
+        _ if decision.is_storm() => format!(
+            "as it is written, the node sends more than flooding needs: {figures}. Forward a value only when the node \
+             first receives it, and send it again only if no answer comes"
+        ),
         Some(_) if decision.is_too_short() => {
             format!("as it is written, the node misses the limits: {figures}")
         }

@@ -108,7 +108,9 @@ pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result
             .spec
             .as_ref()
             .and_then(|spec| KeptNode::from_stored(folder::build_in(directory), &spec.node).ok());
-        node.is_some_and(|node| node.source().is_some_and(|source| before.is_of(source, &sweep.csv.with_file_name(""))))
+        node.is_some_and(|node| {
+            node.source().is_some_and(|source| before.is_of(source, &sweep.csv.with_file_name("")))
+        })
     };
     Ok(origins
         .is_some_and(|(before, now)| before.has_same_node(&now) == Some(false) && !is_same_source(&before)))

@@ -10,12 +10,12 @@ mod jvm;
 pub mod locate;
 pub mod programs;
 
-use std::sync::OnceLock;
 use std::ffi::OsString;
 use std::future::Future;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 

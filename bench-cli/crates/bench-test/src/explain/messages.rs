@@ -203,6 +203,7 @@ fn excerpt(body: &str, values: &[Json]) -> String {
 fn row(names: &[String], values: &[Json], message: &Message) -> TimelineRow {
     let excerpt = |body: &Arc<str>| excerpt(body, values);
     TimelineRow {
+        is_cause: false,
         began: message.sent,
         ended: message.delivered,
         link: Some((message.src, message.dest)),

@@ -25,6 +25,7 @@ use bench_harness::checker::counterexample::{Counterexample, Diagram, WitnessOp,
 use bench_harness::history::{History, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultChange;
+use bench_harness::network::Loss;
 use bench_harness::settings::{Fault, WorkloadKind};
 
 pub(crate) use self::messages::advice;
@@ -58,6 +59,8 @@ struct TimelineRow {
     remark: String,
     /// For a message, its sender and receiver.
     link: Option<(NodeId, Address)>,
+    /// Whether it is the fault that explains the anomaly.
+    is_cause: bool,
 }
 
 impl TimelineRow {
@@ -65,6 +68,7 @@ impl TimelineRow {
         let event = history.event(witness.operation);
         let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
         TimelineRow {
+            is_cause: false,
             began: history.began(witness.operation),
             ended: (event.kind != OpType::Invoke).then_some(event.time),
             who: format!("client {}{}", event.process, node.unwrap_or_default()),
@@ -98,6 +102,7 @@ impl TimelineRow {
     /// above them.
     fn importance(&self) -> u8 {
         match (self.link.is_some(), self.answer.is_empty(), self.remark.is_empty()) {
+            _ if self.is_cause => 4,
             (false, true, true) => 0,
             (true, _, true) => 1,
             (false, _, true) => 2,
@@ -148,7 +153,8 @@ fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Jou
     // be the cause, so show those too.
     let last = if rows.len() > 1 { last } else { u64::MAX };
     let mut changes = timeline::changes(history);
-    changes.retain(|change| change.time < last);
+    let cut = journal.and_then(|journal| cut_behind_loss(history, counterexample, journal, &changes));
+    changes.retain(|change| change.time < last || Some(change.time) == cut);
     // The final recovery heals every kind of fault, even one that has already ended. Drop these redundant
     // events.
     changes.dedup_by(|change, earlier| {
@@ -163,11 +169,31 @@ fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Jou
     let counts = |&index: &usize| {
         changes[index].begins && (changes[index].fault == Fault::Kill || is_sum || index + 1 == before)
     };
-    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(TimelineRow::from_fault) {
+    let is_cut =
+        |change: &FaultChange| change.fault == Fault::Partition && change.begins && Some(change.time) == cut;
+    let start =
+        (0..before).rfind(counts).unwrap_or(before).min(changes.iter().position(is_cut).unwrap_or(before));
+    for change in &changes[start..] {
+        let fault = TimelineRow { is_cause: is_cut(change), ..TimelineRow::from_fault(change) };
         let index = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
         rows.insert(index, fault);
     }
     rows
+}
+
+/// Returns when the partition began that has dropped the last message with a lost value.
+fn cut_behind_loss(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+    changes: &[FaultChange],
+) -> Option<u64> {
+    let last = spread::last_messages(history, counterexample, journal).into_iter().next()?;
+    let (dropped, _) = last.message.lost.filter(|(_, why)| *why == Loss::Partition)?;
+    let cut = changes
+        .iter()
+        .rfind(|change| change.fault == Fault::Partition && change.begins && change.time <= dropped)?;
+    Some(cut.time)
 }
 
 /// Formats the first counterexample for the terminal in at most 15 lines, with advice and the names of the

@@ -170,7 +170,7 @@ pub struct SourceArgs {
     /// Your files are never changed.
     #[arg(long, value_name = "PATH")]
     pub source: Option<PathBuf>,
-    /// Timeout's constant: FILE:LINE or NAME
+    /// Constant with the timeout: FILE:LINE or NAME
     ///
     /// By default, an experiment finds it. fanout=FANOUT does the same for a --param. Add :COLUMN if a line has several constants, and :ms or :s if the unit is
     /// unknown. Repeatable.

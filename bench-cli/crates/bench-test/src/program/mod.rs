@@ -2,9 +2,9 @@
 
 pub(crate) mod directory;
 pub mod executable;
+pub(crate) mod folder;
 #[doc(hidden)]
 pub mod rebuild;
-pub(crate) mod folder;
 
 use std::ffi::OsString;
 use std::fs::File;

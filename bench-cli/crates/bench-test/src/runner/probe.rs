@@ -4,9 +4,9 @@
 //! services, and ten seconds to answer `init`. Only its peers may be missing.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Mutex;
-use std::io;
 use std::time::Duration;
 
 use bench_harness::address::NodeId;

@@ -72,7 +72,10 @@ impl Source {
     fn ensure_distinct(&self, program: PathBuf) -> anyhow::Result<()> {
         let Some(checksum) = self.checksum(&program) else { return Ok(()) };
         let is_distinct = *self.builds().measured.entry(checksum).or_insert(program.clone()) == program;
-        ensure!(is_distinct, unreached(&self.varied().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")));
+        ensure!(
+            is_distinct,
+            unreached(&self.varied().iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        );
         Ok(())
     }
 

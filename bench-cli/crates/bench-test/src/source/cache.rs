@@ -1,9 +1,9 @@
 //! The cache in which copies of the user's source are built.
 
-use std::sync::{Mutex, PoisonError};
 use std::fs;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;

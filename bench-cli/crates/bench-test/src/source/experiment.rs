@@ -8,9 +8,9 @@ use anyhow::{Context as _, bail};
 use bench_harness::results::Plots;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 
-use super::constant::Form;
 use super::builds::unreached;
 use super::constant::Constant;
+use super::constant::Form;
 use super::tokens::{Kind, Token, tokens};
 use super::tree;
 use super::vary::Varied;
@@ -18,6 +18,7 @@ use super::{Source, Values};
 use crate::challenge::RunLimits;
 use crate::config::{TestConfig, Verbosity};
 use crate::error::RunError;
+use crate::options::durations::milliseconds;
 use crate::options::engine::ClockKind;
 use crate::options::template::BATCH_TIMEOUT;
 use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
@@ -109,6 +110,8 @@ struct Cost {
     latency: f64,
     /// `None` if values cannot be followed.
     waiting: Option<f64>,
+    /// Also in a change, this is the msgs/op of the later run itself.
+    msgs_per_op: f64,
 }
 
 /// The change of the [`Cost`] when a constant is doubled.
@@ -197,14 +200,17 @@ impl Source {
 
     /// Lists numbers whose unit is unknown, on lines that may start a timer.
     fn possible_timers(&self) -> Option<String> {
-        const WORDS: [&str; 8] = ["sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay"];
+        const WORDS: [&str; 8] =
+            ["sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay"];
         let is_possible = |constant: &&Constant| {
             matches!(constant.form, Form::Number { value, unit: None, .. } if value > 0.0)
                 && WORDS.iter().any(|word| self.code(constant, None).to_lowercase().contains(word))
         };
         let possible: Vec<&Constant> = self.constants.iter().filter(is_possible).take(6).collect();
         let list = self.list(BATCH_TIMEOUT, &possible);
-        (!list.is_empty()).then(|| format!("if one of these numbers is its timer, add that flag, followed by :ms or :s{list}"))
+        (!list.is_empty()).then(|| {
+            format!("if one of these numbers is its timer, add that flag, followed by :ms or :s{list}")
+        })
     }
 
     fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {
@@ -218,13 +224,19 @@ impl Source {
             found.notes.extend(untried);
             return Ok((found, None));
         };
-        if !best.delays() && !self.reaches_aim(best.constant, conditions)? {
+        if !best.delays() && !self.reaches_aim(best, conditions)? {
             let evidence = format!("{} is a retry timer, which delays no value", self.described(best));
             return Ok((Found::no_timer(&evidence), None));
         }
         // In real time, the timers of each launch have other phases, which can move a short run's latency by a quarter.
-        let is_beyond_noise = |other: &&Effect<'_>| fastest_clock() == ClockKind::Simulated || -other.change.messages >= 2.0 * MIN_EFFECT;
-        let notes = others.iter().filter(is_beyond_noise).map(|other| format!("also matters: --vary {}", self.described(other))).collect();
+        let is_beyond_noise = |other: &&Effect<'_>| {
+            fastest_clock() == ClockKind::Simulated || -other.change.messages >= 2.0 * MIN_EFFECT
+        };
+        let notes = others
+            .iter()
+            .filter(is_beyond_noise)
+            .map(|other| format!("also matters: --vary {}", self.described(other)))
+            .collect();
         let is_retry = !best.delays() && conditions.settings.workload.has_stable_latencies();
         let timer = if is_retry { Timer::Retry } else { Timer::Batch };
         Ok((Found { timer, notes }, Some(self.as_timeout(best.constant)?)))
@@ -249,11 +261,22 @@ impl Source {
 
     /// Returns whether lengthening a retry timer meets limits that the node misses as it is written. Both runs have
     /// the full length, since a short one inflates msgs/op.
-    fn reaches_aim(&self, constant: &Constant, conditions: &Conditions<'_>) -> anyhow::Result<bool> {
+    fn reaches_aim(
+        &self,
+        Effect { constant, change }: &Effect<'_>,
+        conditions: &Conditions<'_>,
+    ) -> anyhow::Result<bool> {
         // In other workloads, such as a counter, batching delays no operation either.
         let Some(aim) = conditions.aim.filter(|_| conditions.settings.workload.has_stable_latencies()) else {
             return Ok(true);
         };
+        // Messages fall at most as the timer grows, and a short run at most doubles them. A node that is far from
+        // the limits would also take minutes for a whole run.
+        let growth = milliseconds(aim.longest) / (2.0 * constant.ms().unwrap_or_default());
+        let fewest = change.msgs_per_op / growth / 2.0;
+        if aim.limits.iter().all(|limits| limits.msgs_per_op.is_none_or(|limit| fewest >= limit)) {
+            return Ok(false);
+        }
         let Ok(lengthened) = constant.set(&Value::Duration(aim.longest)) else { return Ok(false) };
         let others = self.edits(conditions.values)?;
         let programs = [self.built(&others, false)?, self.built(&[others, lengthened].concat(), false)?];
@@ -406,6 +429,7 @@ impl Source {
         let change = |cost: Cost| Cost {
             messages: cost.messages - first.messages,
             latency: cost.latency - first.latency,
+            msgs_per_op: cost.msgs_per_op,
             waiting: cost.waiting.zip(first.waiting).map(|(after, before)| after - before),
         };
         Ok(costs.into_iter().map(|cost| cost.map(change)).collect())
@@ -466,7 +490,7 @@ impl Source {
             .map_or(0.0, |latencies| f64::midpoint(log(latencies.median), log(latencies.p95)));
         let waiting = routes
             .map(|routes| log(routes.median.waited_ms + routes.slowest.cost.waited_ms + routes.last_wait_ms));
-        Ok(Cost { messages: messages.max(1e-3).ln(), latency, waiting })
+        Ok(Cost { messages: messages.max(1e-3).ln(), latency, waiting, msgs_per_op: messages })
     }
 }
 

@@ -30,6 +30,3 @@ impl Needs {
         Ok(Needs { folders: outermost.map(|folder| folder.to_path_buf()).collect(), ..toolchain.needs() })
     }
 }
-
-
-

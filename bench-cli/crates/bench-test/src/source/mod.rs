@@ -30,10 +30,10 @@ use std::sync::Mutex;
 
 use anyhow::Context as _;
 
-use self::project::Choice;
-use self::constant::Constant;
 pub use self::cache::clean_up;
+use self::constant::Constant;
 pub use self::experiment::{Aim, Conditions, Effort, Found, Timer};
+use self::project::Choice;
 use self::project::Project;
 pub use self::project::Purpose;
 pub use self::provenance::Provenance;

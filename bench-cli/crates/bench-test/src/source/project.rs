@@ -70,11 +70,15 @@ impl Project {
         let mut left = purpose.narrowed(&all, &found);
         // The folder's own program wins if no other has a better name.
         let is_of_folder = |program: &&PathBuf| **program == found || **program == found.join("src/main.rs");
-        if left.iter().any(is_of_folder) && !left.iter().any(|program| program.starts_with(found.join("src/bin"))) {
+        if left.iter().any(is_of_folder)
+            && !left.iter().any(|program| program.starts_with(found.join("src/bin")))
+        {
             left.retain(is_of_folder);
         }
         match left[..] {
-            [only] if is_of_folder(&only) && !found.join("src/bin").exists() => Ok((Project::from_main(only)?, None)),
+            [only] if is_of_folder(&only) && !found.join("src/bin").exists() => {
+                Ok((Project::from_main(only)?, None))
+            }
             [only] => {
                 let typed = if path.is_dir() { path } else { parent(path) }.join(relative(only, &found));
                 let path = typed.strip_prefix(".").unwrap_or(&typed).to_owned();
@@ -123,8 +127,10 @@ fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     };
     let mut programs = if tree::is_shared(folder) { among(&listing::paths(folder)) } else { Vec::new() };
     if programs.is_empty() {
-        let (foreign, own): (Vec<_>, Vec<_>) = tree::walk(folder)?.into_iter().partition(|file| tree::is_foreign(parent(file), folder));
-        programs = Some(among(&own)).filter(|programs| !programs.is_empty()).unwrap_or_else(|| among(&foreign));
+        let (foreign, own): (Vec<_>, Vec<_>) =
+            tree::walk(folder)?.into_iter().partition(|file| tree::is_foreign(parent(file), folder));
+        programs =
+            Some(among(&own)).filter(|programs| !programs.is_empty()).unwrap_or_else(|| among(&foreign));
     }
     Ok(programs)
 }

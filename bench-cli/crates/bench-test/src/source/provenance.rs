@@ -67,7 +67,9 @@ impl Source {
                 .is_some_and(|end| ["log", "out", "lock", "sum", "pid"].iter().any(|own| end == *own));
             let is_manifest = is_build_file(file) && code.iter().any(|own| own.starts_with(parent(file)));
             let is_code = Language::from_path(file).is_some() && !self.project.toolchain.is_output(file);
-            is_code || self.project.toolchain.is_exact() || !is_output && (is_manifest || named.contains(file))
+            is_code
+                || self.project.toolchain.is_exact()
+                || !is_output && (is_manifest || named.contains(file))
         };
         let others = snapshot
             .entries

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::tree;
 use super::tokens::{self, Kind, Language};
+use super::tree;
 use super::tree::{parent, surroundings};
 use crate::listing;
 

@@ -10,9 +10,9 @@ use std::time::SystemTime;
 use anyhow::ensure;
 
 use super::references::{self, MANIFESTS, is_build_file};
+use super::shown;
 use super::tokens::{Language, searchable};
 use super::tree::{self, MAX_FILES, parent};
-use super::shown;
 use crate::listing;
 use crate::options::usage::UsageError;
 
@@ -60,7 +60,6 @@ impl Snapshot {
             _ => None,
         })
     }
-
 
     /// Adds a file, a folder with its content, or a link with its target. Leaves out what cannot be read.
     pub fn add(&mut self, path: &Path) -> anyhow::Result<()> {
@@ -195,7 +194,8 @@ impl Snapshot {
             for path in self.named_by(&file).into_iter().filter(|path| seen.insert(path.clone())) {
                 if !self.is_generated(&path, &file) {
                     self.add(&path)?;
-                    let below = self.entries.range(path.clone()..).take_while(|(file, _)| file.starts_with(&path));
+                    let below =
+                        self.entries.range(path.clone()..).take_while(|(file, _)| file.starts_with(&path));
                     files.extend(below.map(|(file, _)| file.clone()));
                 }
             }
@@ -240,5 +240,7 @@ fn is_link_of_tool(path: &Path, roots: &BTreeSet<PathBuf>) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let below_root = |above: &&Path| !roots.iter().any(|root| root.starts_with(above));
     let is_in_hidden_folder = path.ancestors().take_while(below_root).any(tree::is_hidden);
-    path.is_symlink() && path.is_dir() && (is_in_hidden_folder || name == "result" || name.starts_with("bazel-"))
+    path.is_symlink()
+        && path.is_dir()
+        && (is_in_hidden_folder || name == "result" || name.starts_with("bazel-"))
 }

@@ -40,14 +40,17 @@ pub(super) fn listed(folder: &Path, name: &OsStr) -> Option<PathBuf> {
     if entries.contains(&path) {
         return Some(path);
     }
-    entries.into_iter().find(|entry| entry.file_name().is_some_and(|listed| listed.eq_ignore_ascii_case(name)))
+    entries
+        .into_iter()
+        .find(|entry| entry.file_name().is_some_and(|listed| listed.eq_ignore_ascii_case(name)))
 }
 
 /// Returns whether `path` lies, below `root`, in somebody else's code: a vendored library, Maelstrom's source, or
 /// another checkout.
 pub(super) fn is_foreign(path: &Path, root: &Path) -> bool {
     path.ancestors().take_while(|above| *above != root && above.starts_with(root)).any(|folder| {
-        folder.ends_with("vendor") || [".git", "src/maelstrom/core.clj"].iter().any(|name| folder.join(name).exists())
+        folder.ends_with("vendor")
+            || [".git", "src/maelstrom/core.clj"].iter().any(|name| folder.join(name).exists())
     })
 }
 

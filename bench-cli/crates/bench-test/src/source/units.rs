@@ -214,7 +214,8 @@ impl<'a> Program<'a> {
         if uses.len() <= MAX_USES {
             return uses;
         }
-        let in_file = &uses[uses.partition_point(|used| used.0 < place.0)..uses.partition_point(|used| used.0 <= place.0)];
+        let in_file = &uses
+            [uses.partition_point(|used| used.0 < place.0)..uses.partition_point(|used| used.0 <= place.0)];
         let start = in_file.partition_point(|used| *used < place).saturating_sub(MAX_USES / 2);
         &in_file[start..in_file.len().min(start + MAX_USES)]
     }
@@ -263,11 +264,13 @@ impl<'a> Program<'a> {
                 self.of_name(file, code.owner(range.start)?, followed)
             }
             Some((_, "unwrap_or", _)) => self.of_name(file, code.owner(range.start)?, followed),
-            Some((at, function, position)) => self.of_parameter((file, at), position, followed).or_else(|| {
-                let is_alone = before == "(" && after == ")";
-                let rescale = to_ms(at, "from_millis").filter(|_| function == "from_secs" && is_alone);
-                Some(Unit { ms: code.sink(function)?, rescale })
-            }),
+            Some((at, function, position)) => {
+                self.of_parameter((file, at), position, followed).or_else(|| {
+                    let is_alone = before == "(" && after == ")";
+                    let rescale = to_ms(at, "from_millis").filter(|_| function == "from_secs" && is_alone);
+                    Some(Unit { ms: code.sink(function)?, rescale })
+                })
+            }
             None if is_among("= := : || ?? or", before)
                 || code.text(range.start.wrapping_sub(2)) == "define" =>
             {
@@ -284,7 +287,8 @@ impl<'a> Program<'a> {
     /// Returns the unit on which all uses of the name at `index` agree, or else the one that the name states.
     fn of_name(&self, file: usize, index: usize, followed: &mut Vec<&'a str>) -> Option<Unit> {
         let name = self.files[file].text(index);
-        let others = self.uses_near(name, (file, index)).iter().copied().filter(|used| *used != (file, index));
+        let others =
+            self.uses_near(name, (file, index)).iter().copied().filter(|used| *used != (file, index));
         let is_timeout =
             || (name == "timeout" && self.files[file].language == Language::Python).then_some(1e3);
         self.of_uses(name, others, followed)
@@ -317,10 +321,17 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the unit of a parameter of one of the program's own functions.
-    fn of_parameter(&self, call: (usize, usize), position: usize, followed: &mut Vec<&'a str>) -> Option<Unit> {
+    fn of_parameter(
+        &self,
+        call: (usize, usize),
+        position: usize,
+        followed: &mut Vec<&'a str>,
+    ) -> Option<Unit> {
         let function = self.files[call.0].text(call.1);
-        let is_class =
-            self.uses_near(function, call).iter().any(|&(file, index)| self.files[file].before(index) == "class");
+        let is_class = self
+            .uses_near(function, call)
+            .iter()
+            .any(|&(file, index)| self.files[file].before(index) == "class");
         let names = if is_class { vec!["__init__", "constructor"] } else { vec![function] };
         names.into_iter().flat_map(|name| self.uses_near(name, call)).find_map(|&(file, index)| {
             let code = &self.files[file];
@@ -331,7 +342,11 @@ impl<'a> Program<'a> {
             let is_own = |&(other, at): &(usize, usize)| {
                 other == file && body.contains(&at) || self.files[other].before(at) == "."
             };
-            let unit = self.of_uses(name, self.uses_near(name, (file, parameter)).iter().copied().filter(is_own), followed);
+            let unit = self.of_uses(
+                name,
+                self.uses_near(name, (file, parameter)).iter().copied().filter(is_own),
+                followed,
+            );
             // Other callers pass the old unit, so it cannot be rescaled.
             unit.map(|unit| unit.ms).or_else(|| stated_unit(name)).map(Unit::fixed)
         })

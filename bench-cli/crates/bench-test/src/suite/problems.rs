@@ -63,7 +63,9 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
         Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
         Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
         // More clients would not help a run that the machine has starved.
-        Cause::FewOperations if result.validity == Validity::Valid && run.evidence.findings.has(&Cause::BusyMachine) => {
+        Cause::FewOperations
+            if result.validity == Validity::Valid && run.evidence.findings.has(&Cause::BusyMachine) =>
+        {
             Some(format!("WARN The {}.", finding.sentence))
         }
         // After a failure, this would distract from its cause.

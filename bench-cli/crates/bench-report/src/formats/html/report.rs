@@ -164,7 +164,7 @@ fn provenance(report: &SweepReport<'_>) -> Markup {
     ];
     pairs.retain(|(_, value)| !value.is_empty());
     if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
-        pairs.push(("Sample of the grid", sampled));
+        pairs.push(("Sample of the configurations", sampled));
     }
     let settings = names::settings(records).join(", ");
     pairs.push(("Settings", if settings.is_empty() { "unknown".to_owned() } else { settings }));

@@ -1,6 +1,7 @@
 //! Which configuration of one scenario is best within one set of limits.
 
 use bench_harness::settings::Settings;
+use bench_test::runner::message_storm;
 
 use super::curve::Curve;
 use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy};
@@ -133,8 +134,17 @@ impl<'a> Decision<'a> {
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
     pub fn needs_batching(&self) -> bool {
         let goal = self.limits().goal();
-        self.remedy()
-            .is_some_and(|remedy| remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&goal))
+        let needs_fewer =
+            |remedy: &Remedy<'_>| remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&goal);
+        self.remedy().is_some_and(needs_fewer) && !self.is_storm()
+    }
+
+    /// Returns whether a node without a timeout sends more than any sensible algorithm, so that `test` warns of it.
+    pub fn is_storm(&self) -> bool {
+        self.as_it_is().is_some_and(|node| {
+            let most = message_storm::most_per_operation(node.run().settings.node_count);
+            node.median(MetricDef::MSGS_PER_OP).is_some_and(|messages| messages > most as f64)
+        })
     }
 
     /// Returns how long a typical value waits in nodes, in the first run.
@@ -151,7 +161,8 @@ impl<'a> Decision<'a> {
     pub fn start_of_tree(&self) -> Option<&'a RunRecord> {
         let recommended = self.recommendation().map(|recommendation| &recommendation.best);
         let start = recommended.or(self.remedy().map(|remedy| &remedy.witness))?;
-        (remedy::could_use_tree(&start.runs) && !self.is_too_short()).then_some(start.runs[0])
+        (remedy::could_use_tree(&start.runs) && !self.is_too_short() && !self.is_storm())
+            .then_some(start.runs[0])
     }
 
     /// Returns what runs on `tree4` have shown.

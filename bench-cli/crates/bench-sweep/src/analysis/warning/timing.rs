@@ -43,7 +43,8 @@ impl Warning {
     }
 
     fn late(Series { name, records, .. }: &Series<'_>, all: &[&RunRecord]) -> Option<Warning> {
-        let late: Vec<_> = records.iter().copied().filter(|record| record.is_late() && record.is_result()).collect();
+        let late: Vec<_> =
+            records.iter().copied().filter(|record| record.is_late() && record.is_result()).collect();
         if late.is_empty() {
             return None;
         }

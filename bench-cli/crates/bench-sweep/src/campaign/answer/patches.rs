@@ -76,9 +76,14 @@ mod tests {
 
     #[test]
     fn a_header_leaves_git_nothing_to_guess() {
-        let first_line = |file: &str, prefix: &str| header(file.as_ref(), prefix.as_ref()).lines().next().map(str::to_owned);
+        let first_line = |file: &str, prefix: &str| {
+            header(file.as_ref(), prefix.as_ref()).lines().next().map(str::to_owned)
+        };
         assert_eq!(first_line("main.py", "").unwrap(), "diff --git a/main.py b/main.py");
-        assert_eq!(first_line("app/main.py", "app").unwrap(), "diff --git a/app/app/main.py b/app/app/main.py");
+        assert_eq!(
+            first_line("app/main.py", "app").unwrap(),
+            "diff --git a/app/app/main.py b/app/app/main.py"
+        );
         assert_eq!(first_line("main.py", "b").unwrap(), "diff --git a/b/main.py b/b/main.py");
         assert_eq!(first_line("main.py", "app").unwrap(), "--- a/main.py");
     }

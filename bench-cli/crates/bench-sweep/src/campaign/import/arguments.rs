@@ -18,8 +18,10 @@ pub fn logged_timeouts(runs: &[&RunSpec]) -> Option<(String, Vec<Duration>)> {
     });
     let mut shared: Vec<_> = shared.collect();
     let is_everywhere = |argument: &Argument| all.iter().all(|others| others.contains(argument));
-    let has_varying_number =
-        all.iter().flatten().any(|argument| argument.value.contains(|c: char| c.is_ascii_digit()) && !is_everywhere(argument));
+    let has_varying_number = all
+        .iter()
+        .flatten()
+        .any(|argument| argument.value.contains(|c: char| c.is_ascii_digit()) && !is_everywhere(argument));
     if shared.len() > 1 || has_varying_number {
         shared.retain(|(_, values)| values.iter().any(|value| *value != values[0]));
     }
@@ -141,7 +143,8 @@ impl Argument {
         let has = |words: &[&str]| words.iter().any(|word| lower.contains(word));
         // A word begins after a sign, or with a capital as in `flushMs`.
         let after_sign = self.name.rsplit(['-', '_', '.']).next().unwrap_or_default();
-        let capital = after_sign.rfind(char::is_uppercase).filter(|_| after_sign.ends_with(char::is_lowercase));
+        let capital =
+            after_sign.rfind(char::is_uppercase).filter(|_| after_sign.ends_with(char::is_lowercase));
         let stated_unit = match &*after_sign[capital.unwrap_or(0)..].to_lowercase() {
             "ns" | "nanos" | "nanoseconds" => Some("ns"),
             "us" | "usec" | "micros" | "microseconds" => Some("us"),
@@ -209,5 +212,21 @@ mod tests {
             });
             assert_eq!(designs(&[&one, &other]), expected, "{lines:?}");
         }
+    }
+
+    #[test]
+    fn a_constant_argument_is_not_the_timeout_while_another_number_varies() {
+        let timeouts = |template: &str| {
+            let run = |ms: &str| RunSpec {
+                args: template.replace("MS", ms).split(' ').map(str::to_owned).collect(),
+                ..RunSpec::without_settings(Node::Bundled)
+            };
+            let (_, timeouts) = logged_timeouts(&[&run("100"), &run("200")])?;
+            Some(timeouts.iter().map(Duration::as_millis).collect::<Vec<_>>())
+        };
+        for template in ["-gossip-ms MS -timeout 5s", "--interval-us MS000", "--flushMs=MS"] {
+            assert_eq!(timeouts(template), Some(vec![100, 200]), "{template}");
+        }
+        assert_eq!(timeouts("-gossip MS -timeout 5s"), None);
     }
 }

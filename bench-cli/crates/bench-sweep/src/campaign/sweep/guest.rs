@@ -35,7 +35,8 @@ pub(crate) fn share_wave<T>(
     let (is_launched, launched) = channel();
     let (release, may_begin) = channel();
     // A run is held only if its wave could have others.
-    let of_guest = Options { jobs: NonZeroUsize::new(2), measured_jobs: MeasuredJobs::default(), ..options.clone() };
+    let of_guest =
+        Options { jobs: NonZeroUsize::new(2), measured_jobs: MeasuredJobs::default(), ..options.clone() };
     std::thread::scope(|scope| {
         scope.spawn(move || guest(&of_guest, &mut Waiting { is_launched, may_begin }));
         let _ = launched.recv();

@@ -26,12 +26,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bench_test::runner::probe;
-use bench_harness::settings::node_names;
 use anyhow::{Context as _, bail};
+use bench_harness::settings::node_names;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::engine::EngineKind;
 use bench_test::runner::SIMULATOR_REVISION;
+use bench_test::runner::probe;
 
 pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
@@ -364,8 +364,13 @@ impl Prepared {
             observer,
         };
         let Options { deadline, latest_start, .. } = *options;
-        let schedule =
-            Schedule { pacing: options.pacing(&engine, &spec.node), start_cost, deadline, latest_start, guest: options.measured_jobs.guest.clone() };
+        let schedule = Schedule {
+            pacing: options.pacing(&engine, &spec.node),
+            start_cost,
+            deadline,
+            latest_start,
+            guest: options.measured_jobs.guest.clone(),
+        };
         let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
         recorder.observer.on(Event::Ended)?;
         let Recorder { records, futility, .. } = recorder;

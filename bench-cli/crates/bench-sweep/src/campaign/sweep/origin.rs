@@ -5,8 +5,8 @@ use std::fs;
 use std::hash::Hasher as _;
 use std::path::Path;
 
-use bench_test::source::Provenance;
 use anyhow::{Context as _, bail};
+use bench_test::source::Provenance;
 use bench_test::source::Source;
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;

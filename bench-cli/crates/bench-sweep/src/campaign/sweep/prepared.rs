@@ -271,8 +271,8 @@ fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -
         );
         return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
     }
-    let sibling =
-        siblings(options).find_map(|other| Origin::read(&other).ok()?.filter(|origin| origin.is_of(source, &other)));
+    let sibling = siblings(options)
+        .find_map(|other| Origin::read(&other).ok()?.filter(|origin| origin.is_of(source, &other)));
     Ok(Origin::of_digest(sibling.and_then(|other| other.node).unwrap_or_else(|| now.digest())))
 }
 

@@ -11,8 +11,8 @@ use bench_test::options::batcher::BATCHER_VARIABLE;
 use bench_test::options::list::Choice;
 use jiff::Timestamp;
 
-use super::scheduler::MAX_ATTEMPTS;
 use super::VERSION;
+use super::scheduler::MAX_ATTEMPTS;
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
 use crate::spec::{Parameter, RunSpec, SweepSpec};

@@ -3,7 +3,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::campaign::sweep::guest;
 use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
@@ -12,6 +11,7 @@ use crate::analysis::passing::{Judgement, NextRun, judge};
 use crate::analysis::{Advice, Series, Warning};
 use crate::campaign::answer::manifest::Manifest;
 use crate::campaign::sweep::SweepResult;
+use crate::campaign::sweep::guest;
 use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
 use crate::spec::file::SPEC_FILE;
@@ -91,9 +91,17 @@ impl Tuner<'_> {
     }
 
     /// Executes the first runs of a check, and beside them the run that would otherwise need a round of its own.
-    fn run_first_fresh(&self, sweep: &SweepSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<SweepResult> {
+    fn run_first_fresh(
+        &self,
+        sweep: &SweepSpec,
+        options: &Options,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<SweepResult> {
         let run = sweep.first_run()?;
-        let has_room = options.measured_jobs.get().is_some_and(|pacing| pacing.has_room(run.batch_timeout, sweep.run_count() + 1));
+        let has_room = options
+            .measured_jobs
+            .get()
+            .is_some_and(|pacing| pacing.has_room(run.batch_timeout, sweep.run_count() + 1));
         match self.beside_check.filter(|_| has_room && !options.directory.exists()) {
             Some(beside) => guest::share_wave(
                 options,

@@ -45,7 +45,6 @@ use bench_test::options::usage::UsageError;
 use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
-use crate::campaign::sweep::guest::Waiting;
 use self::check::Check;
 pub use self::check::{StoredCheck, stored_checks};
 pub(super) use self::check::{check_folder, check_folders};
@@ -60,6 +59,7 @@ use super::sweep;
 use super::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
 use crate::analysis::Metric;
 use crate::analysis::advice::{Assessed, PROOF};
+use crate::campaign::sweep::guest::Waiting;
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};

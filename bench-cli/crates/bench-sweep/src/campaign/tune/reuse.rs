@@ -94,7 +94,8 @@ impl Tuner<'_> {
             Origin::read(&given.csv.with_file_name(""))?.zip(Origin::read(&self.options.directory)?);
         let source = self.options.kept_node.source();
         Ok(origins.is_some_and(|(before, now)| {
-            before.has_same_node(&now) == Some(true) || source.is_some_and(|source| before.is_of(source, &given.csv.with_file_name("")))
+            before.has_same_node(&now) == Some(true)
+                || source.is_some_and(|source| before.is_of(source, &given.csv.with_file_name("")))
         }))
     }
 

@@ -67,7 +67,7 @@ impl Tuner<'_> {
             }
             Next::Repeat(wanted) => {
                 let purpose =
-                    format!("race: repeat {} that may be best", count(wanted.len(), "configuration"));
+                    format!("search: repeat {} that may be best", count(wanted.len(), "configuration"));
                 (wanted, purpose)
             }
         };

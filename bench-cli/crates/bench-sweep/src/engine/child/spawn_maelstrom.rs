@@ -138,13 +138,20 @@ impl Engine {
         let status = match ended? {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
-            Exit::TimedOut if !has_begun && self.backend(&request.run) == Backend::Maelstrom && !has_nodes(&request.directory) => {
+            Exit::TimedOut
+                if !has_begun
+                    && self.backend(&request.run) == Backend::Maelstrom
+                    && !has_nodes(&request.directory) =>
+            {
                 let reason = format!(
                     "killed after {} s, before Maelstrom had launched a node; is this machine too busy? \
                      --run-timeout sets another limit",
                     request.deadline.as_secs()
                 );
-                return Ok(Ok(EngineResult { is_slow_start: true, ..Outcome::failed(Status::TimedOut, reason).into() }));
+                return Ok(Ok(EngineResult {
+                    is_slow_start: true,
+                    ..Outcome::failed(Status::TimedOut, reason).into()
+                }));
             }
             Exit::TimedOut => {
                 let (limit, what) =

@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use super::values::is_verdict_of_failure;
 use super::MAX_LISTED;
 use super::grid::Row;
 use super::heading::{Heading, Role};
 use super::number::{Quantity, is_missing};
+use super::values::is_verdict_of_failure;
 use crate::spec::names::first_names;
 
 #[derive(Clone, Debug)]
@@ -102,7 +102,9 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
     }
     // Whatever its heading, a column that calls a run invalid is a verdict.
     for column in all.iter_mut().filter(|column| matches!(column.role, Role::Aside | Role::Other)) {
-        if rows.iter().any(|row| is_verdict_of_failure(row.cell(column.index))) && !column.heading.has("3d 3e") {
+        if rows.iter().any(|row| is_verdict_of_failure(row.cell(column.index)))
+            && !column.heading.has("3d 3e")
+        {
             column.role = Role::Remark;
         }
     }

@@ -156,7 +156,9 @@ impl Heading {
             () if self.has("network net link retry rpc size") || self.name() == "node_count" => Role::Other,
             () if is_timer => Role::BatchTimeout,
             () if self.has("lost missing") => Role::Losses,
-            () if self.has("status valid validity verdict ok correct") && self.words.len() == 1 => Role::Verdict,
+            () if self.has("status valid validity verdict ok correct") && self.words.len() == 1 => {
+                Role::Verdict
+            }
             () if self.has("valid validity verdict") => Role::Verdict,
             () if self.words.is_empty() || self.has(MESSAGES) => Role::Aside,
             () if self.has(ASIDES) && !self.has("node nodes peer peers hub neighbor neighbour") => {

@@ -22,24 +22,34 @@ pub(super) fn is_failure(cell: &str) -> bool {
 /// Returns whether any cell, even a remark, says that the run was not correct.
 pub(super) fn is_verdict_of_failure(cell: &str) -> bool {
     let words = Heading::new(cell);
-    words.has("invalid unknown failed fail crashed crash lost loses") && !words.has("no not none nothing never 0 without")
+    words.has("invalid unknown failed fail crashed crash lost loses")
+        && !words.has("no not none nothing never 0 without")
 }
 
 /// Returns whether a `cell` of a column with this `role` keeps its row from passing. Only a known word of success is
 /// a good verdict.
 pub(super) fn rules_out(role: Role, cell: &str) -> bool {
-    const SUCCESS: &str = "true yes y ok okay valid pass passed passes success successful good correct 1 t wahr ja";
+    const SUCCESS: &str =
+        "true yes y ok okay valid pass passed passes success successful good correct 1 t wahr ja";
     match role {
         Role::Verdict => {
             let word = Heading::new(cell).name();
             let is_ticked = word.is_empty() && cell.contains(['✅', '✓', '✔']);
-            let is_all = cell.split_once('/').is_some_and(|(ok, runs)| ok.trim() == runs.trim() && ok.trim() != "0");
-            !is_ticked && !is_all && !SUCCESS.split(' ').any(|known| known == word) && !cell.contains("looks good")
+            let is_all =
+                cell.split_once('/').is_some_and(|(ok, runs)| ok.trim() == runs.trim() && ok.trim() != "0");
+            !is_ticked
+                && !is_all
+                && !SUCCESS.split(' ').any(|known| known == word)
+                && !cell.contains("looks good")
         }
         Role::Remark => is_verdict_of_failure(cell),
         Role::Losses => {
-            let is_zero = Quantity::parse(cell).is_some_and(|count| count.value(count.decimal_mark().unwrap_or('.')) == Some(0.0));
-            !is_zero && !is_missing(cell) && !Heading::new(cell).has("no none false") && !["()", "[]"].contains(&cell)
+            let is_zero = Quantity::parse(cell)
+                .is_some_and(|count| count.value(count.decimal_mark().unwrap_or('.')) == Some(0.0));
+            !is_zero
+                && !is_missing(cell)
+                && !Heading::new(cell).has("no none false")
+                && !["()", "[]"].contains(&cell)
         }
         role => role.is_metric() && is_failure(cell),
     }

@@ -2,7 +2,8 @@
 
 /// The marks around a comment, which may span lines.
 const COMMENT: [&str; 2] = ["<!--", "-->"];
-const STRIKES: [[&str; 2]; 4] = [["~~", "~~"], ["<del>", "</del>"], ["<s>", "</s>"], ["<strike>", "</strike>"]];
+const STRIKES: [[&str; 2]; 4] =
+    [["~~", "~~"], ["<del>", "</del>"], ["<s>", "</s>"], ["<strike>", "</strike>"]];
 
 /// Returns `text` without its withdrawn parts, and a description of each. All lines keep their numbers.
 pub(super) fn remove(text: &str) -> (String, Vec<String>) {
@@ -18,7 +19,8 @@ pub(super) fn remove(text: &str) -> (String, Vec<String>) {
     }
     let mut lines = Vec::new();
     for (number, line) in (1..).zip(visible.split('\n')) {
-        let cells: Vec<(&str, String)> = line.split('|').map(|cell| (cell, without_struck_text(cell))).collect();
+        let cells: Vec<(&str, String)> =
+            line.split('|').map(|cell| (cell, without_struck_text(cell))).collect();
         // A correction, as in `~~30~~ 50`, leaves its row standing. A cell without one withdraws the row.
         let has_number = |text: &str| text.contains(|letter: char| letter.is_ascii_digit());
         let is_struck_whole = line.trim_start().starts_with("~~|");

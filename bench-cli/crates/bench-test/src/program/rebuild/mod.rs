@@ -30,7 +30,9 @@ impl Rebuild {
 
     fn with_go(executable: &[u8], path: &Path, output: &Path, here: &Path) -> Option<Rebuild> {
         let GoBuild { command, cgo_root, checks } = GoBuild::new(executable, path, output, here)?;
-        let needs = cgo_root.map(|root| Needs { folders: [root].into(), ..toolchain::go::container() }).unwrap_or_default();
+        let needs = cgo_root
+            .map(|root| Needs { folders: [root].into(), ..toolchain::go::container() })
+            .unwrap_or_default();
         Some(Rebuild { command, bin: relative(output, here), checks, needs })
     }
 
@@ -42,7 +44,6 @@ impl Rebuild {
             checks: Vec::new(),
             needs: toolchain::cargo::container(&root, toolchain::cargo::cargo_home()),
         })
-    
     }
 }
 

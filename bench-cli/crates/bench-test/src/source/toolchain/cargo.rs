@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::anyhow;
 use anyhow::Context as _;
+use anyhow::anyhow;
 use serde::Deserialize;
 
 use super::{Build, Toolchain, output};
@@ -90,7 +90,9 @@ impl Target {
 /// name folders that all copies would share.
 pub(super) fn folders_within(copy: &Path, folder: &Path) -> Vec<(&'static str, PathBuf)> {
     let asked = folder.join("Cargo.toml").exists().then(|| Metadata::read(folder).ok()).flatten();
-    let target = asked.map(|metadata| metadata.target_directory).or(std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from));
+    let target = asked
+        .map(|metadata| metadata.target_directory)
+        .or(std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from));
     let shared = target.filter(|target| target.is_absolute() && !target.starts_with(copy));
     let mut variables = vec![("CARGO_BUILD_BUILD_DIR", copy.with_file_name("cargo"))];
     variables.extend(shared.map(|target| ("CARGO_TARGET_DIR", cache::within(copy, &target))));
@@ -267,7 +269,6 @@ impl Toolchain for Cargo {
     fn programs(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
         binaries(folder, files)
     }
-
 
     fn activity(&self) -> Option<String> {
         Some("cargo build (the first time, with all dependencies)".to_owned())

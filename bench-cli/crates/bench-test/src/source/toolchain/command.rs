@@ -76,8 +76,15 @@ impl UserCommand {
             }
             _ => snapshot.add(&bin)?,
         }
-        let this = UserCommand { root: root.clone(), folder: folder.clone(), command: command.map(str::to_owned), bin: bin.clone() };
-        let is_vendored = |file: &Path| file.strip_prefix(&folder).is_ok_and(|below| below.iter().any(|name| name == "vendor"));
+        let this = UserCommand {
+            root: root.clone(),
+            folder: folder.clone(),
+            command: command.map(str::to_owned),
+            bin: bin.clone(),
+        };
+        let is_vendored = |file: &Path| {
+            file.strip_prefix(&folder).is_ok_and(|below| below.iter().any(|name| name == "vendor"))
+        };
         let is_code = |file: &&PathBuf| {
             let is_in_reach = file
                 .strip_prefix(&folder)
@@ -86,13 +93,7 @@ impl UserCommand {
         };
         let code = snapshot.files().map(|(file, _)| file).filter(is_code).cloned().collect();
         let name = stem(&bin);
-        Ok(Project {
-            name,
-            folder,
-            code,
-            snapshot,
-            toolchain: Box::new(this),
-        })
+        Ok(Project { name, folder, code, snapshot, toolchain: Box::new(this) })
     }
 
     /// Says how the copy differs from the user's folder, after a build has failed in it.
@@ -147,7 +148,8 @@ impl Toolchain for UserCommand {
     fn is_output(&self, file: &Path) -> bool {
         let is_output_folder = |folder: &Path| OUTPUT_FOLDERS.iter().any(|name| folder.ends_with(name));
         let mut folders = self.bin.ancestors().take_while(|above| !self.folder.starts_with(above));
-        self.command.is_some() && (file == self.bin || folders.any(|above| file.starts_with(above) && is_output_folder(above)))
+        self.command.is_some()
+            && (file == self.bin || folders.any(|above| file.starts_with(above) && is_output_folder(above)))
     }
 
     fn activity(&self) -> Option<String> {

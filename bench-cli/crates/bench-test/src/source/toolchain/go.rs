@@ -5,10 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::ensure;
 use anyhow::anyhow;
+use anyhow::ensure;
 
-use crate::source::tree::parent;
 use super::{Build, Toolchain, output};
 use crate::listing;
 use crate::source::cache::within;
@@ -16,6 +15,7 @@ use crate::source::copy::Times;
 use crate::source::linux::Needs;
 use crate::source::project::Project;
 use crate::source::snapshot::Snapshot;
+use crate::source::tree::parent;
 use crate::source::tree::{read, stem};
 use crate::source::{Profile, shown};
 
@@ -81,7 +81,8 @@ impl Go {
             .collect();
         let (inputs, mut snapshot) = (listed.values().cloned().collect::<BTreeSet<_>>(), Snapshot::default());
         inputs.iter().try_for_each(|file| snapshot.add(file))?;
-        let has_linker_flags = output(go(folder, scratch.path())?.args(["env", "GOFLAGS"]), None)?.contains("ldflags");
+        let has_linker_flags =
+            output(go(folder, scratch.path())?.args(["env", "GOFLAGS"]), None)?.contains("ldflags");
         Ok(Project {
             folder: folder.to_owned(),
             name: stem(file.filter(|_| has_rivals).unwrap_or(folder)),
@@ -132,13 +133,13 @@ impl Toolchain for Go {
         }
         let mut programs = Vec::new();
         for (folder, mains) in &folders {
-            let mains: Vec<PathBuf> = compiled(folder).into_iter().filter(|file| mains.contains(file)).collect();
+            let mains: Vec<PathBuf> =
+                compiled(folder).into_iter().filter(|file| mains.contains(file)).collect();
             programs.extend(if mains.len() == 1 { vec![folder.to_path_buf()] } else { mains });
         }
         // Some authors exclude every `main` from the package, and build each by its name.
         if programs.is_empty() { folders.into_values().flatten().collect() } else { programs }
     }
-
 
     fn activity(&self) -> Option<String> {
         Some("go build".to_owned())
@@ -164,14 +165,19 @@ impl Toolchain for Go {
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
         let (scratch, folder) = (tempfile::tempdir()?, &build.project.folder);
         build.project.snapshot.write(scratch.path(), &build.edited, Times::Kept)?;
-        let packages: BTreeSet<&Path> = self.listed.keys().filter(|file| is_code(file)).map(|file| parent(file)).collect();
+        let packages: BTreeSet<&Path> =
+            self.listed.keys().filter(|file| is_code(file)).map(|file| parent(file)).collect();
         // An empty replacement hides a file, such as one that was added after the command began.
         let others = packages.into_iter().flat_map(listing::paths).filter(|file| is_code(file));
         let mut replaced: BTreeMap<PathBuf, PathBuf> = others.map(|file| (file, PathBuf::new())).collect();
         for (file, canonical) in &self.listed {
             if file.ends_with("go.mod") {
                 let is_unchanged = build.project.snapshot.bytes(canonical) == fs::read(file).ok().as_deref();
-                ensure!(is_unchanged, "{} has changed since this command began; run it again", shown(file).display());
+                ensure!(
+                    is_unchanged,
+                    "{} has changed since this command began; run it again",
+                    shown(file).display()
+                );
             } else {
                 replaced.insert(file.clone(), within(scratch.path(), canonical));
             }

@@ -35,5 +35,3 @@ impl Jobs {
         each * u32::try_from(alone + (runs - alone).div_ceil(jobs)).unwrap_or(u32::MAX)
     }
 }
-
-

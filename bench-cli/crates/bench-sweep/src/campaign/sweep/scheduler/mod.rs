@@ -22,8 +22,8 @@ use tokio::task::{Id, JoinError, JoinSet};
 
 pub use self::jobs::{Jobs, Pace};
 pub(crate) use self::pacing::Pacing;
-use self::usage::Timeout;
 use self::pacing::{Active, Disturbance};
+use self::usage::Timeout;
 use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
@@ -236,7 +236,13 @@ impl<E: Execute> Scheduler<'_, E> {
     }
 
     /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of waves.
-    fn entered(&mut self, index: usize, phase: Phase, job: &Job, events: &mut impl Events) -> anyhow::Result<()> {
+    fn entered(
+        &mut self,
+        index: usize,
+        phase: Phase,
+        job: &Job,
+        events: &mut impl Events,
+    ) -> anyhow::Result<()> {
         let Some(run) = self.running.values_mut().find(|run| run.index == index) else { return Ok(()) };
         run.active.phase = phase;
         let launch = run.clock.elapsed();
@@ -246,7 +252,9 @@ impl<E: Execute> Scheduler<'_, E> {
         {
             let seconds = launch.as_secs_f64();
             let most = self.pacing.jobs.most;
-            events.on(Event::Noted(&format!("a cluster takes {seconds:.1} s to launch, so at most {most} run at a time")))?;
+            events.on(Event::Noted(&format!(
+                "a cluster takes {seconds:.1} s to launch, so at most {most} run at a time"
+            )))?;
         }
         Ok(())
     }
@@ -402,8 +410,9 @@ impl<E: Execute> Scheduler<'_, E> {
         if !run.was_beside_others {
             self.pacing.observe_alone(disturbance);
             let before = self.queue.len();
-            self.queue
-                .retain(|(_, repeats)| repeats.is_none_or(|disturbance| self.pacing.blames_other_runs(disturbance)));
+            self.queue.retain(|(_, repeats)| {
+                repeats.is_none_or(|disturbance| self.pacing.blames_other_runs(disturbance))
+            });
             return if self.queue.len() < before {
                 events.on(Event::Noted("that happens to a run alone too, so no more are repeated"))
             } else {

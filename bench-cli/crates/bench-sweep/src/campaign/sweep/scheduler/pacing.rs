@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use super::jobs::Jobs;
 use super::usage::{Timeout, Usage};
-use bench_test::parallel::cores;
 use crate::engine::Phase;
 use crate::record::attempts::RetryReason;
+use bench_test::parallel::cores;
 
 /// A run in progress.
 #[derive(Clone, Copy, Debug)]
@@ -112,7 +112,8 @@ impl Pacing {
     /// `launch`. Returns whether that lowers the limit.
     pub(super) fn count_launch(&mut self, launch: Duration, patience: Duration, cores: usize) -> bool {
         let turns = 1.0 + patience.div_duration_f64(launch).floor();
-        let most = NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize).unwrap_or(NonZeroUsize::MIN);
+        let most =
+            NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize).unwrap_or(NonZeroUsize::MIN);
         let is_lower = self.usage.is_some() && most < self.jobs.most;
         if is_lower {
             self.jobs.most = most;
@@ -159,7 +160,9 @@ impl Pacing {
         if std::mem::take(&mut self.overlaps) {
             return true;
         }
-        let Some(fewer) = NonZeroUsize::new(wave.len().min(self.size().get()).saturating_sub(1)) else { return false };
+        let Some(fewer) = NonZeroUsize::new(wave.len().min(self.size().get()).saturating_sub(1)) else {
+            return false;
+        };
         match &mut self.usage {
             Some(usage) => usage.step_back(wave),
             None => self.jobs.most = fewer,

@@ -180,7 +180,8 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let mut pacing = Pacing::new(at_once);
     (pacing.overlaps, pacing.has_waves, pacing.excuses_failures) =
         (log.overlaps, log.overlaps || log.has_waves, log.excuses_failures);
-    let schedule = Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None, guest: None };
+    let schedule =
+        Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None, guest: None };
     let (sender, receiver) = watch::channel(Stop::No);
     if let Some((_, stop)) = &mut log.stop_at {
         *stop = sender;
@@ -294,7 +295,9 @@ async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
         pacing: Pacing::new(jobs_of_one),
         start_cost: Duration::ZERO,
         deadline: Some(Duration::from_secs(1)),
-        latest_start: None, guest: None };
+        latest_start: None,
+        guest: None,
+    };
     let folder = tempfile::tempdir().unwrap();
     let job = &jobs(&[10], folder.path())[0];
     let request = prepare(job, job.node.clone(), &schedule, &Mock::default()).unwrap();

@@ -43,9 +43,11 @@ impl Modules {
 
     /// Returns the modules that `file` imports. Of those with the same name, the nearest counts.
     pub fn imported_by(&self, file: &Path) -> Vec<PathBuf> {
-        let nearness =
-            |module: &&PathBuf| module.components().zip(file.components()).take_while(|(a, b)| a == b).count();
-        let nearest = |word: String| self.0.get(&word)?.iter().filter(|module| *module != file).max_by_key(nearness);
+        let nearness = |module: &&PathBuf| {
+            module.components().zip(file.components()).take_while(|(a, b)| a == b).count()
+        };
+        let nearest =
+            |word: String| self.0.get(&word)?.iter().filter(|module| *module != file).max_by_key(nearness);
         words(file).into_iter().filter_map(nearest).cloned().collect()
     }
 }

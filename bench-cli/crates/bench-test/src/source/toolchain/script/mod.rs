@@ -12,7 +12,6 @@ use anyhow::Context as _;
 use self::imports::Modules;
 use self::installed::Installed;
 use super::{Build, Toolchain};
-use crate::source::units::{self, is_among};
 use crate::listing;
 use crate::options::shell;
 use crate::source::cache::within;
@@ -23,6 +22,7 @@ use crate::source::references;
 use crate::source::snapshot::Snapshot;
 use crate::source::tokens::{Language, searchable};
 use crate::source::tree::{self, parent, read, stem, surroundings};
+use crate::source::units::{self, is_among};
 
 #[derive(Debug)]
 pub(in crate::source) struct Script {
@@ -80,9 +80,13 @@ impl Script {
         let (base, as_module) =
             if language == Language::Python { start::as_module(script)?.unzip() } else { (None, None) };
         let variable = std::env::var_os(path_variable(language)).unwrap_or_default();
-        let search_path = std::env::split_paths(&variable).filter_map(|path| path.canonicalize().ok()).chain(base).collect();
+        let search_path = std::env::split_paths(&variable)
+            .filter_map(|path| path.canonicalize().ok())
+            .chain(base)
+            .collect();
         let installed = Installed::ask(&interpreter[0]);
-        let this = Script { script: script.to_owned(), language, interpreter, as_module, search_path, installed };
+        let this =
+            Script { script: script.to_owned(), language, interpreter, as_module, search_path, installed };
 
         let folder = parent(script).to_owned();
         let root = surroundings(&folder).filter(|above| is_root(above)).last().unwrap_or(&folder).to_owned();
@@ -90,11 +94,14 @@ impl Script {
         let mut snapshot = Snapshot::default();
         snapshot.add_manifests(&folder)?;
         imported.iter().chain(reachable.files()).try_for_each(|module| snapshot.add(module))?;
-        let mut code: Vec<PathBuf> = imported.iter().filter_map(|module| module.canonicalize().ok()).collect();
+        let mut code: Vec<PathBuf> =
+            imported.iter().filter_map(|module| module.canonicalize().ok()).collect();
         code.sort();
         code.dedup();
         let folders: BTreeSet<&Path> = code.iter().map(|file| parent(file)).collect();
-        for beside in folders.iter().flat_map(|folder| ["node_modules", "package.json"].map(|name| folder.join(name))) {
+        for beside in
+            folders.iter().flat_map(|folder| ["node_modules", "package.json"].map(|name| folder.join(name)))
+        {
             snapshot.add(&beside)?;
         }
         snapshot.add_named(code.clone())?;
@@ -116,18 +123,30 @@ impl Script {
             let text = read(file);
             let words = imports::words(file);
             let named = references::in_code(file, &searchable(text.as_bytes()), self.language);
-            let bases = self.search_path.iter().chain(&self.installed.editable).cloned().chain(added_paths(file, &text));
-            let by_name = bases.flat_map(|base| listing::paths(&base)).filter(|path| words.contains(&stem(path)));
+            let bases = self
+                .search_path
+                .iter()
+                .chain(&self.installed.editable)
+                .cloned()
+                .chain(added_paths(file, &text));
+            let by_name =
+                bases.flat_map(|base| listing::paths(&base)).filter(|path| words.contains(&stem(path)));
             let places = by_name.chain(named.clone()).chain([parent(file).to_owned()]);
             let workspace = workspace_modules(file, &words, self.language);
             for place in places.filter(|place| !is_installed(place) && searched.insert(place.clone())) {
-                reachable.extend(modules(&place, self.language).into_iter().filter(|module| !is_installed(module)));
+                reachable.extend(
+                    modules(&place, self.language).into_iter().filter(|module| !is_installed(module)),
+                );
             }
             // A path says which of two modules with one name is meant.
-            let exact: Vec<PathBuf> =
-                named.into_iter().filter(|path| Language::from_path(path) == Some(self.language) && !is_installed(path)).collect();
+            let exact: Vec<PathBuf> = named
+                .into_iter()
+                .filter(|path| Language::from_path(path) == Some(self.language) && !is_installed(path))
+                .collect();
             let mut imported = reachable.imported_by(file);
-            imported.retain(|module| exact.iter().all(|path| path == module || path.file_name() != module.file_name()));
+            imported.retain(|module| {
+                exact.iter().all(|path| path == module || path.file_name() != module.file_name())
+            });
             [imported, exact, workspace].concat()
         });
         (imported, reachable)
@@ -143,7 +162,8 @@ fn added_paths(file: &Path, text: &str) -> Vec<PathBuf> {
     if !text.contains("sys.path") {
         return Vec::new();
     }
-    let pieces = text.lines().filter(|line| line.contains("sys.path")).flat_map(|line| line.split(['"', '\'']));
+    let pieces =
+        text.lines().filter(|line| line.contains("sys.path")).flat_map(|line| line.split(['"', '\'']));
     let absolute = pieces.filter(|path| path.starts_with('/')).map(PathBuf::from);
     surroundings(parent(file)).map(Path::to_owned).chain(absolute).collect()
 }
@@ -162,15 +182,22 @@ fn workspace_modules(file: &Path, words: &BTreeSet<String>, language: Language) 
 impl Toolchain for Script {
     /// Lists the scripts that no other imports, and that handle Maelstrom's messages, themselves or by a module.
     fn programs(_: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
-        let is_test = |file: &Path| units::words(&stem(file).replace(['-', '.'], "_")).iter().any(|word| is_among("test tests conftest", word));
+        let is_test = |file: &Path| {
+            units::words(&stem(file).replace(['-', '.'], "_"))
+                .iter()
+                .any(|word| is_among("test tests conftest", word))
+        };
         let is_script = |file: &&PathBuf| language(file).is_some_and(Language::is_script) && !is_test(file);
         let scripts: Vec<&PathBuf> = files.iter().filter(is_script).collect();
         let modules = Modules::new(scripts.iter().copied().cloned());
-        let imports: HashMap<&Path, Vec<PathBuf>> = scripts.iter().map(|file| (file.as_path(), modules.imported_by(file))).collect();
+        let imports: HashMap<&Path, Vec<PathBuf>> =
+            scripts.iter().map(|file| (file.as_path(), modules.imported_by(file))).collect();
         let manifests = files.iter().filter(|file| file.ends_with("pyproject.toml"));
         let entries: Vec<PathBuf> =
             manifests.flat_map(|file| start::entry_points(parent(file))).map(|entry| entry.file).collect();
-        let mains = || scripts.iter().copied().filter(|file| !file.ends_with("__init__.py") || entries.contains(file));
+        let mains = || {
+            scripts.iter().copied().filter(|file| !file.ends_with("__init__.py") || entries.contains(file))
+        };
         let reached = |file: &Path| imports::closure(file, |file| imports[file].clone());
         let imported: BTreeSet<PathBuf> = mains().flat_map(|file| reached(file).split_off(1)).collect();
         let speaks = |file: &&PathBuf| {
@@ -214,7 +241,12 @@ impl Toolchain for Script {
         );
         let arguments =
             self.as_module.clone().unwrap_or_else(|| vec![within(&copy, &self.script).display().to_string()]);
-        build.write_launcher(&prelude, &[start::prepared(&self.interpreter, &self.script)?, arguments].concat()).map(|()| None)
+        build
+            .write_launcher(
+                &prelude,
+                &[start::prepared(&self.interpreter, &self.script)?, arguments].concat(),
+            )
+            .map(|()| None)
     }
 
     fn activity(&self) -> Option<String> {
@@ -234,7 +266,9 @@ impl Toolchain for Script {
             project.folder.ancestors().take(4).find(|above| is_root(above)).unwrap_or(&project.folder),
         )?;
         inputs.retain(|file| file.metadata().is_ok_and(|file| file.len() < 1 << 20));
-        let modules = Modules::new(inputs.iter().filter(|file| Language::from_path(file) == Some(self.language)).cloned());
+        let modules = Modules::new(
+            inputs.iter().filter(|file| Language::from_path(file) == Some(self.language)).cloned(),
+        );
         Ok([imports::closure(&self.script, |file| modules.imported_by(file)), inputs])
     }
 }

@@ -1,16 +1,16 @@
 //! How the author of a script starts it: by its `#!` line, as a module of a package, or through an entry point.
 
-use std::process::Command;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context as _, bail, ensure};
 
-use crate::source::tree::is_shared;
-use crate::source::toolchain::output;
 use crate::options::usage::UsageError;
 use crate::program::{is_executable, on_path};
 use crate::source::shown;
 use crate::source::tokens::Language;
+use crate::source::toolchain::output;
+use crate::source::tree::is_shared;
 use crate::source::tree::{parent, read, surroundings};
 
 /// Returns the interpreter of `script`, with its options. A plain `python3` means that of the project's environment.
@@ -30,8 +30,10 @@ pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<V
         }
     }
     let installed = |names: &[&str]| {
-        let mut paths =
-            parent(script).ancestors().take_while(|above| *above == parent(script) || !is_shared(above)).flat_map(|above| names.iter().map(|name| above.join(name)));
+        let mut paths = parent(script)
+            .ancestors()
+            .take_while(|above| *above == parent(script) || !is_shared(above))
+            .flat_map(|above| names.iter().map(|name| above.join(name)));
         paths.find(|path| is_executable(path)).map(|path| path.display().to_string())
     };
     let exists = |program: &str| {
@@ -70,7 +72,9 @@ pub(super) fn prepared(interpreter: &[String], script: &Path) -> anyhow::Result<
     if !interpreter[0].ends_with("uv") || !read(script).contains("# /// script") {
         return Ok(interpreter.to_vec());
     }
-    let uv = |arguments: &[&str]| output(Command::new(&interpreter[0]).args(arguments).arg("--script").arg(script), None);
+    let uv = |arguments: &[&str]| {
+        output(Command::new(&interpreter[0]).args(arguments).arg("--script").arg(script), None)
+    };
     uv(&["sync"])?;
     Ok(vec![uv(&["python", "find"])?.trim().to_owned()])
 }
