@@ -8,7 +8,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, records};
 use crate::source::says;
 
-const SMALL: &str = "--engine simulated --seed 1 --rate 50 --time-limit 2 --recovery 3 --no-plots --runs 2";
+const SMALL: &str = "--engine simulated --seed 1 --rate 30 --time-limit 2 --recovery 3 --no-plots --runs 2";
 
 /// Copies `forward.go`, with one replacement.
 fn forwarder(old: &str, new: &str) -> Place {
@@ -128,7 +128,10 @@ fn what_goes_wrong_behind_the_batcher_is_reported_as_the_nodes() {
         let place = Place::new();
         fs::write(place.path("node"), format!("#!/bin/sh\n{init}\n{fault}\n")).unwrap();
         fs::set_permissions(place.path("node"), fs::Permissions::from_mode(0o755)).unwrap();
-        let test = "test -w echo --bin ./node --node-count 2 --time-limit 1 --latency 500 --no-plots";
+        let seconds = if fault == flood { 60 } else { 1 };
+        let test = format!(
+            "test -w echo --bin ./node --node-count 2 --time-limit {seconds} --latency 60000 --no-plots"
+        );
         assert_says(&says(&place, &format!("{test} --batcher --batch-timeout 100"), status, ""), &[report]);
     }
 }

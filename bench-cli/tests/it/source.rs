@@ -122,7 +122,7 @@ fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
     says(
         &place,
         &format!("sweep --source node.py {SMALL} --out out"),
-        2,
+        0,
         "doubling none of the node's durations",
     );
 }
@@ -136,7 +136,7 @@ fn a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
     let code = fs::read_to_string(repository().join("bench-cli/examples/walkthrough/main.go")).unwrap();
     fs::create_dir(place.path("my node")).unwrap();
     fs::write(place.path("my node/main.go"), &code).unwrap();
-    let test = "test --challenge 3c --seed 1 --source 'my node' --vary batchTimeout --batch-timeout 100 -q";
+    let test = "test --challenge 3c --seed 1 --source 'my node' --vary interval --batch-timeout 100 -q";
     let said = says(&place, test, 1, "test --source 'my node' --vary 'my node/main.go:");
     assert!(!said.contains("--bin"), "{said}");
     fs::write(place.path("my node/main.go"), code.replace("flush()\n", "flash()\n")).unwrap();

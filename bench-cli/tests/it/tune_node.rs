@@ -93,7 +93,7 @@ fn a_batch_timeout_of_any_node_is_tuned() {
     let said = stdout(&output);
     assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
     assert!(said.contains(&format!("recommended: {} with a batch timeout of ", node.display())), "{said}");
-    assert!(said.contains("  simulated: relay at "), "{said}");
+    assert!(said.matches(": use 25 ms: ").count() == 1, "{said}");
     let again = format!("to repeat it: {} sweep --engine simulated --bin ", common::called());
     assert!(said.contains(&again), "{said}");
     let searched = common::records(&place.path().join("out"));

@@ -85,7 +85,7 @@ impl Batcher {
 
     /// Takes bytes from the network. They need not end with a line.
     pub fn handle_input(&mut self, bytes: &[u8]) {
-        for piece in bytes.split_inclusive(|&byte| byte == b'\n') {
+        for piece in pieces(bytes) {
             self.unfinished_input.extend_from_slice(piece);
             if piece.ends_with(b"\n") {
                 self.finish_input();
@@ -122,7 +122,7 @@ impl Batcher {
 
     /// Takes bytes from the node's stdout. They need not end with a line.
     pub fn handle_output(&mut self, now: Duration, bytes: &[u8]) {
-        for piece in bytes.split_inclusive(|&byte| byte == b'\n') {
+        for piece in pieces(bytes) {
             let is_end_of_line = piece.ends_with(b"\n");
             if self.is_within_line {
                 self.to_network.extend_from_slice(piece);
@@ -199,4 +199,12 @@ impl Batcher {
         self.held_bytes = 0;
         self.next_tick = None;
     }
+}
+
+/// Splits `bytes` after each newline.
+fn pieces(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let length = memchr::memchr(b'\n', bytes).map_or(bytes.len(), |end| end + 1);
+        bytes.split_off(..length).filter(|piece| !piece.is_empty())
+    })
 }

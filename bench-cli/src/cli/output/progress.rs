@@ -232,7 +232,7 @@ impl Observer for Screen {
                 self.jobs = jobs.get();
                 let note = match why {
                     Pace::Cost(cores) => format!(
-                        "the next run takes about {cores:.2} cores: {jobs} at a time; --jobs sets another number"
+                        "a run takes {cores:.2} cores: {jobs} at a time from now on; --jobs sets another number"
                     ),
                     Pace::Repeated(_) => format!(
                         "this machine was too busy: {jobs} at a time, without overlap; late runs are repeated"

@@ -105,7 +105,8 @@ pub(super) fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
         count(found.checks, "run")
     ));
     let why = match found.ending {
-        Ending::Settled => return,
+        Ending::Settled if std::io::stdout().is_terminal() => return,
+        Ending::Settled => "further runs are unlikely to confirm a clearly better configuration",
         Ending::Budget => {
             "the budget is used up; with a larger one, the same command may find a better configuration"
         }

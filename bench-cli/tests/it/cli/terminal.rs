@@ -204,7 +204,8 @@ fn lines_fit_a_terminal_of_80_columns() {
     ] {
         said.push(on_terminal(&place, 80, &args.split(' ').collect::<Vec<_>>()));
     }
-    let tune = said.iter().find(|text| text.contains("recommended: --strategy")).unwrap();
+    let tune = said.iter().find(|text| text.contains("to repeat it:")).unwrap();
+    assert!(!tune.contains("recommended: ") && tune.matches("3d: use ").count() == 1, "{tune}");
     assert!(tune.lines().filter(|line| !line.contains(" INFO ")).count() <= 30, "{tune}");
     for line in said.iter().flat_map(|text| text.lines()) {
         // Skip the progress bar, which the last escape sequence has cleared.

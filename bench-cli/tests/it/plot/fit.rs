@@ -25,10 +25,9 @@ fn bent_sweep() -> Place {
 fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
-    assert!(
-        whole.contains("not linear below 400 ms (at 200 ms: measured ") && !whole.contains("fitted on"),
-        "{whole}"
-    );
+    assert!(whole.matches("linear from 400 ms on").count() == 1 && !whole.contains("fitted on"), "{whole}");
+    let verbose = stdout(&place.bench(&["plot", "out", "-o", "whole.svg", "-v"]).output().unwrap());
+    assert!(verbose.contains("ms: measured "), "{verbose}");
     let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
     for text in ["max = (2.000 ± 0.012) · timeout + (1 ± 5) ms", "fitted on 200–500 ms"] {

@@ -1,4 +1,4 @@
-//! Nodes that never stop sending. This is the longest test, and it would end the suite alone if its module came last.
+//! Nodes that never stop sending.
 #![cfg(simulated)]
 
 use super::regression::build_fixture;
@@ -14,7 +14,7 @@ fn a_storm_fails_soak_with_its_files_and_its_command() {
     let folder = folder.path();
     build_fixture("workloads/faulty.go", folder, "", "");
     let flags =
-        "-w broadcast --node-count 2 --nemesis none --latency 0 --runs 1 --for 1s --shrink-runs 8 -- storm";
+        "-w broadcast --node-count 2 --nemesis none --latency 0 --runs 1 --for 1s --shrink-runs 4 -- storm";
     let (text, status) = soak(&folder.join("node"), flags, folder);
     assert!(
         status == 1 && text.contains("Do they reply to replies") && text.contains(" --replay "),

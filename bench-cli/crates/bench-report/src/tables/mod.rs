@@ -37,7 +37,11 @@ pub struct Part {
 pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
     let mut parts = of_one_sweep(conclusions);
     if conclusions.series().iter().all(Series::is_as_it_is) {
-        parts.retain(|part| part.title != FITS);
+        for part in parts.iter_mut().filter(|part| part.title == FITS) {
+            part.title = "Routes";
+            part.sheet.rows.clear();
+        }
+        parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());
     }
     if let Some(forecast) = conclusions.with_batcher() {
         parts.retain(|part| part.title != FRONT);

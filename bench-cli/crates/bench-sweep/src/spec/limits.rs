@@ -227,8 +227,13 @@ mod tests {
     fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
         let [_, limits] = Limits::CHALLENGES;
         let nodes =
-            |node_count| Settings { node_count, time_limit: Duration::from_secs(3), ..Settings::default() };
+            |node_count| Settings { node_count, time_limit: Duration::from_secs(30), ..Settings::default() };
         assert_eq!((limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])), (limits, None));
+        let short = Settings { time_limit: Duration::from_secs(3), ..nodes(25) };
+        assert_eq!(limits.at([&short]), limits);
+        assert!(
+            limits.disclaimer([&short]).unwrap().starts_with("not challenge 3e, which has --time-limit 20;")
+        );
         let smaller = limits.at([&nodes(25), &nodes(5)]);
         assert_eq!(smaller.short(), "3e with 5 nodes or 25 nodes");
         assert_eq!([smaller.name, &smaller.stored_label()], ["3e at 5 nodes or 25 nodes"; 2]);

@@ -37,7 +37,7 @@ pub struct BatcherArgs {
     ///
     /// A program in front of each node holds what it sends to other nodes, and sends each of them one message for each
     /// --batch-timeout. The node itself stays as it is, and gets no timeout.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     pub batcher: bool,
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, names};
 use bench_sweep::record::{RunRecord, columns};
@@ -119,6 +120,9 @@ fn lead(Sweep { records, axis, .. }: Sweep<'_>, conclusions: &Conclusions<'_>) -
         return format!("A table of {}, against {axis}.", count(records.len(), "row"));
     }
     let workload = records.first().map_or_else(Default::default, |record| record.settings().workload);
+    if conclusions.series().iter().all(Series::is_as_it_is) {
+        return format!("{workload}: the node as it is written. {runs}, {outcome}.");
+    }
     format!("{workload}: {} and messages against {axis}. {runs}, {outcome}.", workload.latency_name())
 }
 
@@ -138,6 +142,12 @@ fn parameters(records: &[RunRecord]) -> String {
 fn command_block(location: &Location, command: &str) -> Markup {
     html! {
         pre { code { (command) } }
+        (where_to_run(location))
+    }
+}
+
+fn where_to_run(location: &Location) -> Markup {
+    html! {
         @if location.landmark.starts_with("..") {
             p class="note" { "Run it in the node's folder." }
         } @else {
@@ -224,9 +234,10 @@ fn advice(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, first: Option
             (html::list(findings))
             @for (aim, command) in next {
                 p { (aim) ":" }
-                (command_block(&location, command))
+                pre { code { (command) } }
             }
         }
+        @if answers.iter().any(|answer| !answer.next.is_empty()) { (where_to_run(&location)) }
     })
 }
 

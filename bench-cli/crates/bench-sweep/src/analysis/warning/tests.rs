@@ -140,7 +140,8 @@ fn late_runs_come_first_and_each_reason_for_no_line_once() {
         warnings,
         [
             "hub: in 1 of 2 runs this machine was too busy to deliver messages in time (p99 up to 5.0 ms late), so \
-                 latencies read too high; end other programs, or lower --jobs",
+                 latencies read too high. Unless the nodes' own bursts are the cause, end other programs, or lower \
+                 --jobs, and resume",
             "no line for hub: a fit needs at least 3 usable runs; there are 2",
         ]
     );

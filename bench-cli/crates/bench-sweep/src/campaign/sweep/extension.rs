@@ -25,7 +25,8 @@ pub fn read(directory: &Path) -> anyhow::Result<Option<SweepSpec>> {
 /// # Errors
 /// As [`SweepSpec::runs`].
 pub fn missing_runs(spec: &SweepSpec, records: &[RunRecord]) -> anyhow::Result<usize> {
-    Ok(resume::remaining(spec.runs()?, records, false).runs.len())
+    let ended = resume::ended_runs(records, false);
+    Ok(spec.runs()?.iter().filter(|run| !ended.contains_key(&run.identity())).count())
 }
 
 /// Returns the extension after a command that asks for `wanted`. It includes the previous request if that is

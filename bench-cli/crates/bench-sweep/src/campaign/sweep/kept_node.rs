@@ -160,6 +160,7 @@ impl KeptNode {
     #[doc(hidden)]
     pub fn build(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
         self.source()
+            .filter(|_| !runs.is_empty())
             .map_or(Ok(()), |source| source.build(&runs.iter().map(RunSpec::values).collect::<Vec<_>>()))
     }
 

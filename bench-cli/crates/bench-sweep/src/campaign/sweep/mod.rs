@@ -285,15 +285,16 @@ pub fn execute(
         .max_blocking_threads(options.jobs_of(&engine, &spec.node).most.get())
         .build()?;
     // All builds come before the first run, so that none disturbs a measurement.
-    let built = options.kept_node.build(&planned);
+    let pending = pending_of_source(&planned, options);
+    let built = options.kept_node.build(&pending);
     if built.is_ok() && options.kept_node.source().is_some() && spec.backend().clock() == ClockKind::Real {
-        let nodes: Vec<_> = planned.iter().filter_map(|run| options.node_command(run).ok()).collect();
+        let nodes: Vec<_> = pending.iter().filter_map(|run| options.node_command(run).ok()).collect();
         probe::warm_up(&nodes, &node_names(spec.first_run()?.settings.node_count));
     }
     let cpu_before = children_cpu();
     // Run the checks first, so that a sweep that cannot start does not remove an existing one.
     if options.preflight || built.is_err() {
-        let checked = built.and_then(|()| runtime.block_on(checks::check(spec, &planned, &engine, options)));
+        let checked = built.and_then(|()| runtime.block_on(checks::check(spec, &pending, &engine, options)));
         // Ctrl-C also ends the programs that the checks start, which says nothing about those.
         if checked.is_err() && runtime.block_on(is_stopping(options)) {
             let sweep = SweepResult {
@@ -313,6 +314,15 @@ pub fn execute(
     let start_cost = children_cpu() - cpu_before;
     let prepared = Prepared::open(spec, chosen, options)?;
     runtime.block_on(prepared.run(engine, start_cost, may_stop, options, observer))
+}
+
+/// Returns the `planned` runs, but of a source only those that are not done, since each of the others costs a build.
+fn pending_of_source(planned: &[RunSpec], options: &Options) -> Vec<RunSpec> {
+    if options.kept_node.source().is_none() || options.existing == Existing::Replace {
+        return planned.to_vec();
+    }
+    let records = folder::records_in(&options.directory).unwrap_or_default();
+    resume::remaining(planned.to_vec(), &records, options.existing == Existing::RetryFailed).runs
 }
 
 /// Returns whether a stop is requested, allowing for a signal that a child has handled sooner than this process.

@@ -138,11 +138,7 @@ impl Engine {
         let status = match ended? {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
-            Exit::TimedOut
-                if !has_begun
-                    && self.backend(&request.run) == Backend::Maelstrom
-                    && !has_nodes(&request.directory) =>
-            {
+            Exit::TimedOut if !has_begun && self.is_still_loading(request) => {
                 let reason = format!(
                     "killed after {} s, before Maelstrom had launched a node; is this machine too busy? \
                      --run-timeout sets another limit",
@@ -186,6 +182,15 @@ impl Engine {
         Ok(Ok(result.with_traffic(traffic)))
     }
 
+    /// Returns whether Maelstrom has yet to launch a node, whose log it opens first. Of a program that is not known to be
+    /// Maelstrom's JVM, only its own output shows that it is loading.
+    fn is_still_loading(&self, RunRequest { run, directory, .. }: &RunRequest) -> bool {
+        let has_output = directory.join(LOG_FILE).metadata().is_ok_and(|log| log.len() > 0);
+        self.backend(run) == Backend::Maelstrom
+            && (has_output || !self.leading_args.is_empty())
+            && !directory.join(STORE_FOLDER).join("current/node-logs").exists()
+    }
+
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
     fn blame_maelstrom(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
         if self.backend(run) != Backend::Maelstrom
@@ -203,11 +208,6 @@ impl Engine {
             )),
         }
     }
-}
-
-/// Returns whether Maelstrom has launched a node in the run's `directory`. It opens the node's log first.
-fn has_nodes(directory: &Path) -> bool {
-    directory.join(STORE_FOLDER).join("current/node-logs").exists()
 }
 
 /// Returns whether the nemesis kills nodes, which then need a directory for durable state.
