@@ -1,8 +1,7 @@
 # The targets that measure this folder. The Makefile includes this file, so run them from the repository's root.
 
-# The sweep behind the README's plot.
 .PHONY: first
-first: build ## Run the README's first sweep, into results/first-plot
+first: build ## Sweep tree and hub in simulated time, into results/first-plot
 	$(BENCH) sweep --out results/first-plot --force --engine simulated --strategy tree,hub --seed 1
 
 # About 12 minutes, since the runs mostly sleep.

@@ -99,10 +99,10 @@ mod tests {
         assert_eq!(names.len(), best.len());
     }
 
-    /// The README compares the bundled node with the others that need the fewest messages within some limits.
+    /// `results/README.md` compares the bundled node with those that need the fewest messages within some limits.
     #[test]
     fn the_readme_names_the_lowest_results() {
-        let readme = include_str!("../../../../../README.md");
+        let readme = include_str!("../../../../../results/README.md");
         for (challenge, median, max) in [("3d", 400.0, 600.0), ("3e", 1_000.0, 2_000.0)] {
             let mut others = best_known();
             others.retain(|one| one.median_ms < median && one.max_ms < max);

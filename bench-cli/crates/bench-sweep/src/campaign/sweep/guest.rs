@@ -45,3 +45,31 @@ pub(crate) fn share_wave<T>(
         host(&of_host)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use super::*;
+
+    #[test]
+    fn the_guest_launches_first_and_begins_when_the_host_releases_it_or_ends() {
+        for releases in [true, false] {
+            let steps = Mutex::new(Vec::new());
+            let note = |step| steps.lock().unwrap().push(step);
+            let guest = |_: &Options, waiting: &mut Waiting| {
+                note("guest launched");
+                waiting.on(Event::Entered(0, Phase::Operations)).unwrap();
+                note("guest begins");
+            };
+            let host = |options: &Options| {
+                note("host launched");
+                if releases {
+                    options.measured_jobs.guest.as_ref().unwrap().send(()).unwrap();
+                }
+            };
+            share_wave(&Options::new("out").unwrap(), guest, host);
+            assert_eq!(*steps.lock().unwrap(), ["guest launched", "host launched", "guest begins"]);
+        }
+    }
+}

@@ -28,10 +28,10 @@ pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
     let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
     let bytes = kept().next().map(|_| size_of(&options.directory)).filter(|&bytes| bytes >= MIN_BYTES)?;
     let advice = match kept().any(RunRecord::is_ok) {
-        true => "--keep failed deletes the files of runs that pass",
-        false => "--keep none deletes the files of all runs",
+        true => "--keep failed keeps less",
+        false => "--keep none keeps less",
     };
-    Some(format!("{} takes {} MB; next time, {advice}", options.directory.display(), bytes / 1_000_000))
+    Some(format!("{} takes {} MB; {advice}", options.directory.display(), bytes / 1_000_000))
 }
 
 /// Estimates the disk space, in bytes, that a successful run of `bench-cli test` takes. Returns 0 for other
@@ -84,7 +84,7 @@ mod tests {
         let records = [crate::examples::example(50, 1).with(|run| run.measured.log = "log.txt".to_owned())];
         assert_eq!(size_note(&records, &options), None);
         fs::File::create(folder.path().join("log.txt")).unwrap().set_len(25_000_000).unwrap();
-        assert!(size_note(&records, &options).unwrap().contains(" takes 25 MB; next time, --keep failed "));
+        assert!(size_note(&records, &options).unwrap().contains(" takes 25 MB; --keep failed "));
     }
 
     #[test]

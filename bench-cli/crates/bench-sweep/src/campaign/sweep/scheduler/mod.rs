@@ -139,6 +139,7 @@ pub(super) async fn execute<E: Execute>(
         pacing: schedule.pacing.clone(),
         timeouts: jobs.iter().map(|job| job.run.batch_timeout).collect(),
         in_wave: Vec::new(),
+        is_wave_disturbed: false,
         wave: (0, 0),
         slowed_after: None,
         cores: cores().get(),
@@ -186,6 +187,8 @@ struct Scheduler<'a, E> {
     /// The batch timeout of each job, and of each run of the latest wave.
     timeouts: Vec<Timeout>,
     in_wave: Vec<Timeout>,
+    /// Whether a run of that wave was late, or failed.
+    is_wave_disturbed: bool,
     /// The latest wave before the pace was last lowered. Its runs say nothing about the new pace.
     slowed_after: Option<usize>,
     /// Each run, with its disturbance if it has a result already.
@@ -223,16 +226,27 @@ impl<E: Execute> Scheduler<'_, E> {
         Some(next)
     }
 
+    /// Once a wave has ended, moves the runs of the next one to the front of the queue.
     fn size_next_wave(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
+        /// A run may overtake only this many others, so that each value is still measured at many times.
+        const LOOKAHEAD: usize = 8;
         if !self.running.is_empty() {
             return Ok(());
         }
-        let next = self.queue.iter().take(self.pacing.jobs.most.get());
-        let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
-        match self.pacing.resize(&next) {
-            Some(cores) => events.on(Event::Paced(self.pacing.size(), Pace::Cost(cores))),
-            None => Ok(()),
+        if !self.in_wave.is_empty() && !std::mem::take(&mut self.is_wave_disturbed) {
+            self.pacing.count_punctual_wave();
         }
+        let next = self.queue.iter().take(self.pacing.jobs.most.get() + LOOKAHEAD);
+        let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
+        let before = self.pacing.jobs.now;
+        let Some((chosen, cores)) = self.pacing.fill_wave(&next) else { return Ok(()) };
+        for (place, position) in chosen.into_iter().enumerate() {
+            self.queue.make_contiguous()[place..=position].rotate_right(1);
+        }
+        if self.pacing.jobs.now == before {
+            return Ok(());
+        }
+        events.on(Event::Paced(self.pacing.size(), Pace::Cost(cores)))
     }
 
     /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of waves.
@@ -347,6 +361,7 @@ impl<E: Execute> Scheduler<'_, E> {
             _ if is_transient => None,
             _ => Some(Disturbance::Failed),
         };
+        self.is_wave_disturbed |= disturbance.is_some();
         let completed = Completed {
             finished,
             started_at: started.at,

@@ -123,18 +123,29 @@ impl Pacing {
 
     /// Returns whether a wave has room for this many runs with one timeout.
     pub(crate) fn has_room(&self, timeout: Timeout, runs: usize) -> bool {
-        let is_affordable = |usage: &Usage| usage.fitting(std::iter::repeat_n(timeout, runs)) == runs;
+        let is_affordable = |usage: &Usage| usage.pack(std::iter::repeat_n(timeout, runs)).len() == runs;
         runs <= self.jobs.most.get() && self.usage.as_ref().is_some_and(is_affordable)
     }
 
-    /// Sizes a wave that begins with the `next` runs. Returns the cores of the first if the size changes.
-    pub(super) fn resize(&mut self, next: &[Timeout]) -> Option<f64> {
+    /// Chooses the runs of the next wave among the `next` ones, and makes that its size. Returns their positions, and the
+    /// cores of the first. Returns `None` if the size does not depend on the runs.
+    pub(super) fn fill_wave(&mut self, next: &[Timeout]) -> Option<(Vec<usize>, f64)> {
         let usage = self.usage.as_ref()?;
         let cores = usage.cores_of(*next.first()?)?;
-        // The last runs of a sweep say nothing about the size, so they are continued.
-        let fitting = usage.fitting(next.iter().copied().cycle().take(self.jobs.most.get()));
-        let size = NonZeroUsize::new(fitting).unwrap_or(NonZeroUsize::MIN);
-        (self.jobs.now.replace(size) != Some(size)).then_some(cores)
+        let mut chosen = usage.pack(next.iter().copied());
+        chosen.truncate(self.jobs.most.get());
+        let size = if chosen.len() < next.len() {
+            chosen.len()
+        } else {
+            // The last runs of a sweep leave room, which the estimates for the next sweep need to know.
+            usage.pack(next.iter().copied().cycle().take(self.jobs.most.get())).len()
+        };
+        self.jobs.now = NonZeroUsize::new(size);
+        Some((chosen, cores))
+    }
+
+    pub(super) fn count_punctual_wave(&mut self) {
+        self.usage.iter_mut().for_each(Usage::count_punctual_wave);
     }
 
     /// Notes a disturbance of a run that was alone.

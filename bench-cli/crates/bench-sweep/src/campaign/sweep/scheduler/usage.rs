@@ -18,11 +18,25 @@ pub(super) struct Usage {
     measured: BTreeMap<Timeout, Vec<f64>>,
     /// The cores that a wave may use.
     budget: f64,
+    /// The budgets that late waves have given up, the latest last.
+    earlier: Vec<f64>,
+    /// The punctual waves since the budget last changed, and how many of them take it up again.
+    punctual: u32,
+    needed: u32,
+    /// Whether the last change has raised the budget.
+    has_returned: bool,
 }
 
 impl Usage {
     pub fn new(cores: usize) -> Usage {
-        Usage { measured: BTreeMap::new(), budget: MAX_CPU_SHARE * cores as f64 }
+        Usage {
+            measured: BTreeMap::new(),
+            budget: MAX_CPU_SHARE * cores as f64,
+            earlier: Vec::new(),
+            punctual: 0,
+            needed: 1,
+            has_returned: false,
+        }
     }
 
     pub fn count(&mut self, timeout: Timeout, cores: f64) {
@@ -35,14 +49,19 @@ impl Usage {
         Some(runs.iter().sum::<f64>() / runs.len() as f64)
     }
 
-    /// Returns how many of the `next` runs fit into a wave. Before any has been measured, none does.
-    pub fn fitting(&self, next: impl Iterator<Item = Timeout>) -> usize {
+    /// Fills a wave with those of the `next` runs that fit, and returns their positions. Before any run has been
+    /// measured, none does.
+    pub fn pack(&self, next: impl Iterator<Item = Timeout>) -> Vec<usize> {
         let mut left = self.budget;
-        let fits = |cores: &f64| {
-            left -= cores;
-            left >= 0.0
-        };
-        next.map_while(|timeout| self.cores_of(timeout)).take_while(fits).count()
+        let mut chosen = Vec::new();
+        for (position, cores) in next.map_while(|timeout| self.cores_of(timeout)).enumerate() {
+            // The first never waits, or an expensive run would wait for ever.
+            if cores <= left || position == 0 {
+                left -= cores;
+                chosen.push(position);
+            }
+        }
+        chosen
     }
 
     /// Lowers the budget to that of one run fewer than a `wave` that was too much.
@@ -50,7 +69,25 @@ impl Usage {
         let cores: f64 = wave.iter().filter_map(|timeout| self.cores_of(*timeout)).sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
         let share = (wave.len() as f64 - 0.5) / wave.len() as f64;
+        self.earlier.push(self.budget);
         self.budget = cores.min(self.budget) * share;
+        self.punctual = 0;
+        if std::mem::take(&mut self.has_returned) {
+            self.needed *= 4;
+        }
+    }
+
+    /// Takes back the last step after enough punctual waves, since other programs come and go. Each return that ends in
+    /// a late wave makes the next one rarer.
+    pub fn count_punctual_wave(&mut self) {
+        self.punctual += 1;
+        if self.punctual >= self.needed
+            && let Some(budget) = self.earlier.pop()
+        {
+            self.budget = budget;
+            self.punctual = 0;
+            self.has_returned = true;
+        }
     }
 }
 
@@ -65,14 +102,19 @@ mod tests {
     #[test]
     fn a_wave_is_sized_by_its_own_runs_and_steps_back_by_one() {
         let mut usage = Usage::new(2);
-        let fitting = |usage: &Usage, list: &[u64]| usage.fitting(timeouts(list).into_iter());
+        let fitting = |usage: &Usage, list: &[u64]| usage.pack(timeouts(list).into_iter()).len();
         assert_eq!(fitting(&usage, &[50; 8]), 0);
         usage.count(timeouts(&[50])[0], 0.6);
         assert_eq!(fitting(&usage, &[300; 8]), 2);
         usage.count(timeouts(&[200])[0], 0.25);
         assert_eq!([&[10; 8], &[300; 8]].map(|next| fitting(&usage, next)), [2, 6]);
-        assert_eq!(fitting(&usage, &[300, 50, 300, 300, 300]), 4);
+        assert_eq!(usage.pack(timeouts(&[50, 50, 50, 300, 300]).into_iter()), [0, 1, 3]);
         usage.step_back(&timeouts(&[300; 6]));
         assert_eq!(fitting(&usage, &[300; 8]), 5);
+        for (punctual_waves, size) in [(1, 6), (3, 5)] {
+            (0..punctual_waves).for_each(|_| usage.count_punctual_wave());
+            assert_eq!(fitting(&usage, &[300; 8]), size);
+            usage.step_back(&timeouts(&[300; 6]));
+        }
     }
 }
