@@ -50,6 +50,10 @@ fn the_users_own_script_is_taken_and_named() {
         &[("nodes/broadcast.rb", ruby), ("test-broadcast.sh", "#!/bin/sh\n")],
         "node: nodes/broadcast.rb",
     );
+    assert_choice(
+        &[("old/broadcast_3b.py", PYTHON), ("old/broadcast_3c.py", PYTHON), ("node.py", PYTHON)],
+        "--source old/broadcast_3c.py\nOthers, whose names fit less: node.py",
+    );
     assert_choice(&[("Main.kt", "")], "sweep --bin PROGRAM --batcher --challenge 3e");
     let jitter = "import random, time  # init_ok\ntime.sleep(random.uniform(0.1, 0.3))\n";
     assert_choice(&[("node.py", jitter)], "--vary node.py:2:27  time.sleep(");

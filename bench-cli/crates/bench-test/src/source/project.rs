@@ -91,21 +91,24 @@ impl Project {
                 purpose.challenge.unwrap_or("3e")
             ))),
             ref several => {
-                let flag = |program: &&PathBuf| {
+                let name = |program: &PathBuf| {
                     let is_package = |package: &&Path| {
                         program.ends_with("src/main.rs")
                             && *package != found
                             && !package.join("src/bin").exists()
                     };
-                    format!(
-                        "\n  --source {}",
-                        shell::path(&shown(program.ancestors().nth(2).filter(is_package).unwrap_or(program)))
-                    )
+                    shell::path(&shown(program.ancestors().nth(2).filter(is_package).unwrap_or(program)))
                 };
-                bail!(UsageError::new(format!(
-                    "{folder} has several programs; choose one:{}",
-                    several.iter().map(flag).collect::<String>()
-                )))
+                let flags: String =
+                    several.iter().map(|program| format!("\n  --source {}", name(program))).collect();
+                // A name is only a hint: the latest node may be `cmd/node`, beside an archive of `broadcast` folders.
+                let others: Vec<String> =
+                    all.iter().filter(|program| !several.contains(program)).map(name).collect();
+                let others = match others.is_empty() {
+                    true => String::new(),
+                    false => format!("\nOthers, whose names fit less: {}", others.join(", ")),
+                };
+                bail!(UsageError::new(format!("{folder} has several programs; choose one:{flags}{others}")))
             }
         }
     }
