@@ -6,7 +6,7 @@ use bench_test::output::sheet::Sheet;
 use super::cells::range;
 use crate::sentences::equation;
 
-/// Builds the table of linear fits, one row per series and quantile. A [`Warning`] explains each missing fit.
+/// Builds the table of linear fits, one row per series and quantile. A warning explains each missing fit.
 pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
     let header = [
         "series",
