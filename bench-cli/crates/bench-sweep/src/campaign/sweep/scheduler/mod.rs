@@ -140,7 +140,7 @@ pub(super) async fn execute<E: Execute>(
         timeouts: jobs.iter().map(|job| job.run.batch_timeout).collect(),
         in_wave: Vec::new(),
         is_wave_disturbed: false,
-        wave: (0, 0),
+        wave: 0,
         slowed_after: None,
         cores: cores().get(),
         queue: (0..jobs.len()).map(|index| (index, None)).collect(),
@@ -182,10 +182,11 @@ struct Scheduler<'a, E> {
     running: HashMap<Id, Started>,
     cores: usize,
     pacing: Pacing,
-    /// The number of the latest wave, and of the runs that it has started.
-    wave: (usize, usize),
-    /// The batch timeout of each job, and of each run of the latest wave.
+    /// The number of the latest wave.
+    wave: usize,
+    /// The batch timeout of each job.
     timeouts: Vec<Timeout>,
+    /// The batch timeout of each run that the latest wave has started.
     in_wave: Vec<Timeout>,
     /// Whether a run of that wave was late, or failed.
     is_wave_disturbed: bool,
@@ -216,13 +217,14 @@ impl<E: Execute> Scheduler<'_, E> {
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
             && (self.running.is_empty() || !self.doubts_a_failure());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
-        let wave = self.pacing.admit(&active, self.wave, self.cores).filter(|_| is_open)?;
+        let wave =
+            self.pacing.admit(&active, (self.wave, self.in_wave.len()), self.cores).filter(|_| is_open)?;
         let next = self.queue.pop_front()?;
-        if wave != self.wave.0 {
+        if wave != self.wave {
             self.in_wave.clear();
         }
         self.in_wave.push(self.timeouts[next.0]);
-        self.wave = (wave, self.in_wave.len());
+        self.wave = wave;
         Some(next)
     }
 
@@ -304,7 +306,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let task = self.tasks.spawn(async move { engine.run(request, own, stop).await });
         for other in self.running.values_mut() {
             other.was_beside_others = true;
-            if self.pacing.overlaps && other.active.wave < self.wave.0 {
+            if self.pacing.overlaps && other.active.wave < self.wave {
                 other.progress.give_way();
             }
         }
@@ -313,7 +315,7 @@ impl<E: Execute> Scheduler<'_, E> {
             index,
             at: jiff::Timestamp::now(),
             clock: Instant::now(),
-            active: Active { wave: self.wave.0, phase: Phase::Starting, has_faults },
+            active: Active { wave: self.wave, phase: Phase::Starting, has_faults },
             was_beside_others: !self.running.is_empty(),
             repeats,
             progress,
@@ -446,7 +448,7 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         self.queue.extend(run.repeats.is_none().then_some((run.index, Some(disturbance))));
         if Some(run.active.wave) > self.slowed_after && self.pacing.step_back(&self.in_wave) {
-            self.slowed_after = Some(self.wave.0);
+            self.slowed_after = Some(self.wave);
             let repeated = self.queue.iter().filter(|(_, repeats)| repeats.is_some()).count();
             events.on(Event::Paced(self.pacing.size(), Pace::Repeated(repeated)))?;
         }

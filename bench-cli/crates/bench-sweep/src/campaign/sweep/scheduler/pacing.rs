@@ -145,7 +145,9 @@ impl Pacing {
     }
 
     pub(super) fn count_punctual_wave(&mut self) {
-        self.usage.iter_mut().for_each(Usage::count_punctual_wave);
+        if let Some(usage) = &mut self.usage {
+            usage.count_punctual_wave();
+        }
     }
 
     /// Notes a disturbance of a run that was alone.
