@@ -47,6 +47,13 @@ struct Shared {
     dependencies: OnceLock<Vec<String>>,
     /// See [`Machine::set_start_date`].
     start_date: OnceLock<u64>,
+    /// See [`Machine::add_relay`].
+    relay: OnceLock<Relay>,
+}
+
+struct Relay {
+    executable: PathBuf,
+    child: PathBuf,
 }
 
 #[derive(Default)]
@@ -194,6 +201,21 @@ impl Machine {
     #[doc(hidden)]
     pub fn set_start_date(&self, unix_seconds: u64) {
         self.0.start_date.get_or_init(|| unix_seconds);
+    }
+
+    /// Says that `executable` starts `child`, and passes its standard input on without ever blocking in a read. The
+    /// shortcuts for the child's runtime then apply as if it were started directly.
+    #[doc(hidden)]
+    pub fn add_relay(&self, executable: &Path, child: &Path) {
+        self.0.relay.get_or_init(|| Relay { executable: executable.to_owned(), child: child.to_owned() });
+    }
+
+    /// Returns the executable that does the work of a program that is started as `executable`.
+    pub(crate) fn behind_relay<'a>(&'a self, executable: &'a Path) -> &'a Path {
+        match self.0.relay.get() {
+            Some(relay) if relay.executable == executable => &relay.child,
+            _ => executable,
+        }
     }
 
     /// Returns `CLOCK_REALTIME` at simulated time 0, in nanoseconds.

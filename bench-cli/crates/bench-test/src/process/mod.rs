@@ -149,6 +149,9 @@ impl NodeProcess {
                     for name in SHELL_STATE {
                         command.env_remove(name);
                     }
+                    if batched.is_some() {
+                        start.machine.add_relay(program, bin);
+                    }
                     start.machine.annotate_trace(
                         start.node.index(),
                         format_args!("{name}, with the log {}", shown_log.display()),

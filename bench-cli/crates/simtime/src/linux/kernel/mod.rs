@@ -130,7 +130,7 @@ impl Kernel {
         let clock = Clock::new(options.now, options.machine.start_date()).map_err(Error::Start)?;
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = options.machine.allows(Shortcut::GoStdin)
-            && runtimes::is_known_go(command.get_program().as_ref());
+            && runtimes::is_known_go(options.machine.behind_relay(command.get_program().as_ref()));
         let tracks_disk = options.machine.disk().is_some();
         let profile = Profile { is_go, counts_outputs: options.counts_outputs, tracks_disk };
         runtimes::set_environment(&mut command, &options);

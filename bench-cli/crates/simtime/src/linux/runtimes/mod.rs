@@ -59,9 +59,10 @@ const ENVIRONMENT: [(&str, &str); 3] = [
 
 /// Adds the variables of [`ENVIRONMENT`], and `GODEBUG` for [`STACK_SIZE`], unless the user has set them.
 pub fn set_environment(command: &mut Command, options: &Options) {
+    let executable = options.machine.behind_relay(command.get_program().as_ref());
     // Each garbage collection would otherwise replace `STACK_SIZE`.
     let has_stack_size = options.machine.allows(Shortcut::GoStack)
-        && go_functions(command.get_program().as_ref()).is_some_and(|go| go.starting_stack_size.is_some());
+        && go_functions(executable).is_some_and(|go| go.starting_stack_size.is_some());
     let fixed_stack_size = has_stack_size.then_some(("GODEBUG", "adaptivestackstart=0"));
     for (name, value) in ENVIRONMENT.into_iter().chain(fixed_stack_size) {
         // A stalled goroutine keeps its processor, so the others need a second one.
