@@ -161,7 +161,7 @@ impl Purpose<'_> {
         if letter.is_empty() || !is_named {
             let number = spaced(challenge.strip_suffix(letter).unwrap_or_default());
             if !narrow(&[&number]) && !is_named {
-                return left;
+                return without_other_workloads(left, folder, workload);
             }
         }
         narrow(&[&spaced(letter)]);
@@ -185,6 +185,16 @@ impl Purpose<'_> {
         }
         left
     }
+}
+
+/// Leaves out the programs that are named after another workload than `own`, unless all are.
+fn without_other_workloads<'p>(programs: Vec<&'p PathBuf>, folder: &Path, own: &str) -> Vec<&'p PathBuf> {
+    const NOUNS: [&str; 6] = ["echo", "unique", "broadcast", "counter", "kafka", "txn"];
+    let may_fit = |program: &&PathBuf| {
+        let path = spaced(&relative(program, folder).to_string_lossy());
+        own.is_empty() || !NOUNS.iter().any(|noun| path.contains(&format!(" {noun} ")))
+    };
+    if programs.iter().any(may_fit) { programs.into_iter().filter(may_fit).collect() } else { programs }
 }
 
 /// Puts spaces around each word and number: `03e-Gossip` becomes ` 3 e gossip `.
@@ -217,6 +227,8 @@ mod tests {
             ("broadcast broadcast-3a broadcast-3b broadcast-3c", "broadcast"),
             ("broadcast broadcast-3b broadcast-3c", "broadcast broadcast-3b broadcast-3c"),
             ("d.py e.py", "d.py e.py"),
+            ("go/cmd/echo rust", "rust"),
+            ("echo.py unique-ids.py", "echo.py unique-ids.py"),
         ] {
             let root = Path::new("/broadcast-3e");
             let paths = |names: &str| names.split(' ').map(|name| root.join(name)).collect::<Vec<_>>();

@@ -10,13 +10,19 @@ pub(super) fn words(file: &Path) -> BTreeSet<String> {
     let mut words = BTreeSet::new();
     let mut is_open = false;
     for line in read(file).lines() {
-        if is_open || ["import", "require", "from "].iter().any(|word| line.contains(word)) {
+        if is_open || begins_import(line) {
             is_open = line.trim_end().ends_with(['(', ',', '\\']);
             let pieces = line.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter));
             words.extend(pieces.filter(|word| !word.is_empty()).map(str::to_owned));
         }
     }
     words
+}
+
+/// A log message may have the word `from`, too, but neither at the start of its line nor before a path.
+fn begins_import(line: &str) -> bool {
+    line.trim_start().starts_with("from ")
+        || ["import", "require", "from '", "from \""].iter().any(|word| line.contains(word))
 }
 
 /// Modules, by the name that imports them.
@@ -62,4 +68,17 @@ pub(super) fn closure(script: &Path, mut imported: impl FnMut(&Path) -> Vec<Path
         next += 1;
     }
     code
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_log_message_imports_nothing() {
+        for line in ["from a.b \\", "} from './node.js';", "export * from \"./a.js\"", "x = require('a')"] {
+            assert!(begins_import(line), "{line}");
+        }
+        assert!(!begins_import("debug(`got a broadcast from ${src}`);"));
+    }
 }
