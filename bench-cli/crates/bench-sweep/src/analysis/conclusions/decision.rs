@@ -1,11 +1,12 @@
 //! Which configuration of one scenario is best within one set of limits.
 
+use std::collections::HashSet;
+
 use bench_harness::settings::Settings;
 use bench_test::runner::message_storm;
 
 use super::curve::Curve;
-use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy};
-use super::{TreeForecast, remedy};
+use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy, TreeForecast, remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::runs::Failure;
@@ -94,7 +95,8 @@ impl<'a> Decision<'a> {
             is_indifferent: best
                 .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
             crossing: crossing(series, curves, &advice),
-            remedy: remedy(series, &by_series, &limits),
+            remedy: remedy(series, &by_series, &limits)
+                .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
             on_tree: TreeForecast::new(&sweep.on_tree, &limits),
             recommendation: None,
@@ -328,6 +330,13 @@ fn crossing(series: &[Series<'_>], curves: &[Curve<'_>], advice: &Advice) -> Opt
         Some((series, curve.fits()))
     });
     Crossing::of(fitted, advice).map(|(name, crossing)| (name.to_owned(), crossing))
+}
+
+/// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
+fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
+    let mut planned = sweep.spec.iter().flat_map(|spec| spec.runs().unwrap_or_default());
+    let measured: HashSet<_> = sweep.grid().iter().map(|record| record.run.batch_timeout).collect();
+    sweep.tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))
 }
 
 /// Returns the mildest remedy, if every series needs one.
