@@ -165,7 +165,7 @@ fn paces() -> [(f64, usize); 2] {
         let shown = stderr(&place.bench(&flags.split_whitespace().collect::<Vec<_>>()).output().unwrap());
         assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
         let line = shown.lines().find_map(|line| line.strip_prefix("a run takes ")).expect(&shown);
-        let pace = line.strip_suffix(" at a time from now on; --jobs sets another number").expect(line);
+        let pace = line.strip_suffix(" at a time for now; --jobs sets another number").expect(line);
         let (cores, jobs) = pace.split_once(" cores: ").unwrap();
         (cores.parse().unwrap(), jobs.parse().unwrap())
     })

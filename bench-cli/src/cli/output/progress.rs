@@ -41,6 +41,8 @@ pub struct Screen {
     needs_measurement: bool,
     /// Whether the runs follow a grid, whose plan has been announced.
     follows_grid: bool,
+    /// Whether the cost of a run has been printed. Later waves follow the costs of their own runs without a word.
+    has_shown_cost: bool,
 }
 
 impl Screen {
@@ -59,6 +61,7 @@ impl Screen {
             overlapped: BTreeMap::new(),
             needs_measurement: false,
             follows_grid: false,
+            has_shown_cost: false,
         }
     }
 
@@ -231,12 +234,13 @@ impl Observer for Screen {
             Event::Paced(jobs, why) => {
                 self.jobs = jobs.get();
                 let note = match why {
+                    Pace::Cost(_) if std::mem::replace(&mut self.has_shown_cost, true) => return Ok(()),
                     Pace::Cost(cores) => format!(
-                        "a run takes {cores:.2} cores: {jobs} at a time from now on; --jobs sets another number"
+                        "a run takes {cores:.2} cores: {jobs} at a time for now; --jobs sets another number"
                     ),
-                    Pace::Repeated(_) => format!(
-                        "this machine was too busy: {jobs} at a time, without overlap; late runs are repeated"
-                    ),
+                    Pace::Repeated(_) => {
+                        format!("this machine was too busy: {jobs} at a time; late runs are repeated")
+                    }
                 };
                 if self.sweep.length() > Some(1) {
                     self.on(Event::Noted(&note))?;

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::manifest::{FILE, FOLDER};
-use super::{BATCHER, TREE};
-use super::{PARTITIONS, PATCHES, SEARCH};
+use super::{BATCHER, PARTITIONS, PATCHES, SEARCH, TREE};
 use crate::campaign::sweep::folder::{self, files_in};
 use crate::campaign::tune;
 

@@ -4,15 +4,13 @@ use std::path::{Path, PathBuf};
 
 use bench_test::options::engine::EngineKind;
 
-use super::PARTITIONS;
 use super::manifest::{Confirmed, Manifest};
-use super::{Question, Reach, SEARCH};
+use super::{PARTITIONS, Question, Reach, SEARCH};
 use crate::analysis::conclusions::{Candidate, Choice, Decision};
 use crate::analysis::runs::Purpose;
 use crate::analysis::{Metric, SweepRuns, View, conclude};
-use crate::campaign::sweep::Observer;
-use crate::campaign::sweep::Options;
 use crate::campaign::sweep::guest::Waiting;
+use crate::campaign::sweep::{Observer, Options};
 use crate::campaign::tune::{self, Start, TuneResult, TuneSpec};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};

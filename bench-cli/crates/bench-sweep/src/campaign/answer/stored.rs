@@ -17,8 +17,7 @@ use std::path::{Path, PathBuf};
 use bench_test::source::relative;
 
 use super::manifest::{Confirmed, Manifest};
-use super::{BATCHER, TREE};
-use super::{PARTITIONS, SEARCH};
+use super::{BATCHER, PARTITIONS, SEARCH, TREE};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Check, Confirmation, PatchBase, Purpose};
 use crate::campaign::sweep::{CSV_FILE, StoredSweep, folder};

@@ -11,6 +11,7 @@ use bench_test::options::engine::ClockKind;
 use bench_test::options::start_date::StartDate;
 
 use super::kept_node::KeptNode;
+use super::scheduler::Overlap;
 use super::scheduler::{Jobs, Pacing};
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
@@ -149,14 +150,10 @@ impl Options {
     /// Returns how long each of `runs` holds up the next, if it takes `each`.
     #[doc(hidden)]
     pub fn interval(&self, engine: &Engine, runs: &[RunSpec], each: Duration) -> Duration {
-        let lingers = |run: &&RunSpec| {
-            runs.len() > 1
-                && run.settings.nemesis.faults.is_empty()
-                && run.settings.workload.has_last_operations()
-        };
-        runs.first()
-            .filter(lingers)
-            .map_or(each, |run| self.pacing(engine, &run.node).interval(each, run.settings.recovery))
+        match runs {
+            [run, _, ..] => each.saturating_sub(self.pacing(engine, &run.node).overlap.saving(&run.settings)),
+            _ => each,
+        }
     }
 
     pub(super) fn pacing(&self, engine: &Engine, node: &Node) -> Pacing {
@@ -167,9 +164,14 @@ impl Options {
             let is_known =
                 self.jobs.is_some() || backend != Backend::Runner(ClockKind::Real) || *node == Node::Bundled;
             let mut pacing = Pacing::new(Jobs { most, now: is_known.then_some(most) });
-            pacing.overlaps = backend == Backend::Maelstrom && self.jobs.is_none();
+            pacing.overlap = match backend {
+                Backend::Maelstrom if self.jobs.is_none() => Overlap::AtOnce,
+                _ if !is_known => Overlap::WhenQuiet,
+                _ => Overlap::Never,
+            };
             // A JVM takes too long to start for several to form a wave.
-            pacing.has_waves = pacing.overlaps || backend == Backend::Runner(ClockKind::Real);
+            pacing.has_waves =
+                pacing.overlap == Overlap::AtOnce || backend == Backend::Runner(ClockKind::Real);
             pacing.excuses_failures = pacing.has_waves && self.jobs.is_none();
             pacing
         })

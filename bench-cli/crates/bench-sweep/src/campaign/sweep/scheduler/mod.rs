@@ -4,29 +4,35 @@
 //! results.
 
 mod jobs;
+mod launch;
+mod overlap;
 mod pacing;
 mod usage;
+mod waves;
 
 use std::collections::{HashMap, VecDeque};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
-use anyhow::{Context as _, bail};
-use bench_harness::settings::{Faults, NodeCommand, Settings};
+use anyhow::bail;
+use bench_harness::settings::{NodeCommand, Settings};
 use bench_test::parallel::cores;
 use bench_test::runner::hold;
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
+use tokio::time::sleep_until;
 
 pub use self::jobs::{Jobs, Pace};
+use self::launch::{Hold, prepare};
+pub(crate) use self::overlap::Overlap;
 pub(crate) use self::pacing::Pacing;
 use self::pacing::{Active, Disturbance};
 use self::usage::Timeout;
+use self::waves::Waves;
 use super::Event;
 use crate::analysis::lateness::is_late;
-use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
+use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress};
 use crate::preflight::machine;
 use crate::record::attempts::RetryReason;
 use crate::record::{Outcome, Status};
@@ -138,10 +144,7 @@ pub(super) async fn execute<E: Execute>(
         running: HashMap::new(),
         pacing: schedule.pacing.clone(),
         timeouts: jobs.iter().map(|job| job.run.batch_timeout).collect(),
-        in_wave: Vec::new(),
-        is_wave_disturbed: false,
-        wave: 0,
-        slowed_after: None,
+        waves: Waves::new(),
         cores: cores().get(),
         queue: (0..jobs.len()).map(|index| (index, None)).collect(),
         attempts: vec![0; jobs.len()],
@@ -153,11 +156,11 @@ pub(super) async fn execute<E: Execute>(
             scheduler.running.values().try_for_each(|run| events.on(Event::Abandoned(run.index)))?;
             return Ok(scheduler.pacing);
         }
-        scheduler.size_next_wave(events)?;
-        while let Some((index, repeats)) = scheduler.admit() {
+        while let Some((index, repeats)) = scheduler.admit(events)? {
             scheduler.start(index, repeats, &jobs[index], events)?;
         }
         scheduler.release();
+        let next_quiet = scheduler.next_quiet();
         tokio::select! {
             biased;
             Some((index, phase)) = phases.recv() => {
@@ -167,6 +170,9 @@ pub(super) async fn execute<E: Execute>(
             ended = scheduler.tasks.join_next_with_id() => match ended {
                 Some(ended) => scheduler.ended(ended, jobs, events)?,
                 None => return Ok(scheduler.pacing),
+            },
+            () = sleep_until(next_quiet.unwrap_or_else(tokio::time::Instant::now)), if next_quiet.is_some() => {
+                scheduler.note_quiet_runs();
             }
         }
     }
@@ -182,16 +188,9 @@ struct Scheduler<'a, E> {
     running: HashMap<Id, Started>,
     cores: usize,
     pacing: Pacing,
-    /// The number of the latest wave.
-    wave: usize,
+    waves: Waves,
     /// The batch timeout of each job.
     timeouts: Vec<Timeout>,
-    /// The batch timeout of each run that the latest wave has started.
-    in_wave: Vec<Timeout>,
-    /// Whether a run of that wave was late, or failed.
-    is_wave_disturbed: bool,
-    /// The latest wave before the pace was last lowered. Its runs say nothing about the new pace.
-    slowed_after: Option<usize>,
     /// Each run, with its disturbance if it has a result already.
     queue: VecDeque<(usize, Option<Disturbance>)>,
     /// How often each run was started.
@@ -212,32 +211,37 @@ impl<E: Execute> Scheduler<'_, E> {
     }
 
     /// Takes the next run from the queue, if it may start now.
-    fn admit(&mut self) -> Option<(usize, Option<Disturbance>)> {
-        let is_open = self.stop.current() == Stop::No
+    fn admit(&mut self, events: &mut impl Events) -> anyhow::Result<Option<(usize, Option<Disturbance>)>> {
+        let is_open = !self.queue.is_empty()
+            && self.stop.current() == Stop::No
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
             && (self.running.is_empty() || !self.doubts_a_failure());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
-        let wave =
-            self.pacing.admit(&active, (self.wave, self.in_wave.len()), self.cores).filter(|_| is_open)?;
-        let next = self.queue.pop_front()?;
-        if wave != self.wave {
-            self.in_wave.clear();
+        let latest = self.waves.latest();
+        let wave = self.pacing.admit(&active, (latest, self.waves.timeouts(latest)), self.cores);
+        let Some(wave) = wave.filter(|_| is_open) else { return Ok(None) };
+        if wave != latest {
+            self.size_next_wave(events)?;
         }
-        self.in_wave.push(self.timeouts[next.0]);
-        self.wave = wave;
-        Some(next)
+        Ok(self.queue.pop_front().inspect(|(index, _)| self.waves.join(wave, self.timeouts[*index])))
     }
 
-    /// Once a wave has ended, moves the runs of the next one to the front of the queue.
+    /// Returns when the nodes of another run will have come to rest.
+    fn next_quiet(&self) -> Option<tokio::time::Instant> {
+        self.running.values().filter(|run| !run.active.is_quiet).filter_map(|run| run.quiet_at).min()
+    }
+
+    fn note_quiet_runs(&mut self) {
+        let now = tokio::time::Instant::now();
+        for run in self.running.values_mut() {
+            run.active.is_quiet = run.quiet_at.is_some_and(|at| at <= now);
+        }
+    }
+
+    /// Moves the runs of the next wave to the front of the queue.
     fn size_next_wave(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
         /// A run may overtake only this many others, so that each value is still measured at many times.
         const LOOKAHEAD: usize = 8;
-        if !self.running.is_empty() {
-            return Ok(());
-        }
-        if !self.in_wave.is_empty() && !std::mem::take(&mut self.is_wave_disturbed) {
-            self.pacing.count_punctual_wave();
-        }
         let next = self.queue.iter().take(self.pacing.jobs.most.get() + LOOKAHEAD);
         let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
         let before = self.pacing.jobs.now;
@@ -261,6 +265,9 @@ impl<E: Execute> Scheduler<'_, E> {
     ) -> anyhow::Result<()> {
         let Some(run) = self.running.values_mut().find(|run| run.index == index) else { return Ok(()) };
         run.active.phase = phase;
+        if let Some(wait) = self.pacing.overlap.wait_after(phase, &job.run.settings) {
+            run.quiet_at = Some(tokio::time::Instant::now() + wait);
+        }
         let launch = run.clock.elapsed();
         if phase == Phase::Operations
             && !run.was_beside_others
@@ -306,16 +313,16 @@ impl<E: Execute> Scheduler<'_, E> {
         let task = self.tasks.spawn(async move { engine.run(request, own, stop).await });
         for other in self.running.values_mut() {
             other.was_beside_others = true;
-            if self.pacing.overlaps && other.active.wave < self.wave {
+            if self.pacing.overlap != Overlap::Never && other.active.wave < self.waves.latest() {
                 other.progress.give_way();
             }
         }
-        let has_faults = job.run.settings.nemesis.faults != Faults::default();
         let started = Started {
             index,
             at: jiff::Timestamp::now(),
             clock: Instant::now(),
-            active: Active { wave: self.wave, phase: Phase::Starting, has_faults },
+            active: Active { wave: self.waves.latest(), phase: Phase::Starting, is_quiet: false },
+            quiet_at: None,
             was_beside_others: !self.running.is_empty(),
             repeats,
             progress,
@@ -363,7 +370,7 @@ impl<E: Execute> Scheduler<'_, E> {
             _ if is_transient => None,
             _ => Some(Disturbance::Failed),
         };
-        self.is_wave_disturbed |= disturbance.is_some();
+        self.count_for_wave(started.active.wave, disturbance);
         let completed = Completed {
             finished,
             started_at: started.at,
@@ -388,6 +395,17 @@ impl<E: Execute> Scheduler<'_, E> {
             self.tried_alone(job, status, events)?;
         }
         disturbance.map_or(Ok(()), |disturbance| self.repeat_if_disturbed(&started, disturbance, job, events))
+    }
+
+    /// Counts a run of `wave` that has ended. If it was the last, and none was disturbed, the pace may rise again.
+    fn count_for_wave(&mut self, wave: usize, disturbance: Option<Disturbance>) {
+        if disturbance.is_some() {
+            self.waves.disturb(wave);
+        }
+        let has_ended = self.running.values().all(|run| run.active.wave != wave);
+        if has_ended && self.waves.is_punctual(wave) && self.waves.has_present_pace(wave) {
+            self.pacing.count_punctual_wave();
+        }
     }
 
     fn count_usage(&mut self, job: &Job, status: Status, run: &Started) {
@@ -447,8 +465,9 @@ impl<E: Execute> Scheduler<'_, E> {
             )));
         }
         self.queue.extend(run.repeats.is_none().then_some((run.index, Some(disturbance))));
-        if Some(run.active.wave) > self.slowed_after && self.pacing.step_back(&self.in_wave) {
-            self.slowed_after = Some(self.wave);
+        let wave = run.active.wave;
+        if self.waves.has_present_pace(wave) && self.pacing.step_back(self.waves.timeouts(wave)) {
+            self.waves.slow_down();
             let repeated = self.queue.iter().filter(|(_, repeats)| repeats.is_some()).count();
             events.on(Event::Paced(self.pacing.size(), Pace::Repeated(repeated)))?;
         }
@@ -461,58 +480,13 @@ struct Started {
     at: jiff::Timestamp,
     clock: Instant,
     active: Active,
+    /// When the next wave may be launched beside this run.
+    quiet_at: Option<tokio::time::Instant>,
     was_beside_others: bool,
     /// The disturbance of the attempt before.
     repeats: Option<Disturbance>,
     progress: Progress,
     hold: Option<Hold>,
-}
-
-/// Keeps a run from beginning its operations, until this value is dropped.
-struct Hold(PathBuf);
-
-impl Hold {
-    fn new(directory: &Path) -> anyhow::Result<Hold> {
-        let file = directory.join(hold::FILE);
-        fs::write(&file, "").with_context(|| format!("cannot write {}", file.display()))?;
-        Ok(Hold(file))
-    }
-}
-
-impl Drop for Hold {
-    fn drop(&mut self) {
-        let _ = fs::remove_file(&self.0);
-    }
-}
-
-/// Creates an empty directory for the run if it needs one, and builds the request for the engine.
-fn prepare(
-    job: &Job,
-    node: NodeCommand,
-    schedule: &Schedule,
-    engine: &impl Execute,
-) -> anyhow::Result<RunRequest> {
-    let Job { run, directory, .. } = job;
-    if Backend::new(engine.kind(), &run.node).spawns_process() {
-        make_empty(directory)
-            .with_context(|| format!("cannot make the run's directory {}", directory.display()))?;
-    }
-    Ok(RunRequest {
-        run: run.clone(),
-        node,
-        // The run changes its working directory, so a relative path would be wrong.
-        directory: std::path::absolute(directory)?,
-        deadline: schedule.deadline.unwrap_or_else(|| engine.default_deadline(run)),
-    })
-}
-
-/// Creates or empties a directory, so that old result files are not mistaken for those of the new run.
-fn make_empty(directory: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    fs::create_dir_all(directory)
 }
 
 #[cfg(test)]

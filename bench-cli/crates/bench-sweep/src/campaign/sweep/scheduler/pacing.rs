@@ -3,12 +3,14 @@
 //! - Runs start in *waves*. Their clusters are launched in turn, and begin their operations together, since a launch
 //!   beside busy nodes shifts timers ([`bench_test::runner::hold`]).
 //! - A wave is as large as the processor time of its own runs allows, and the time that they take to launch.
+//! - It may start while the wave before waits for its final reads ([`Overlap`]).
 //! - A run that was late or failed beside others is repeated in a smaller wave, unless that happens alone too.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use super::jobs::Jobs;
+use super::overlap::Overlap;
 use super::usage::{Timeout, Usage};
 use crate::engine::Phase;
 use crate::record::attempts::RetryReason;
@@ -19,8 +21,8 @@ use bench_test::parallel::cores;
 pub(super) struct Active {
     pub wave: usize,
     pub phase: Phase,
-    /// After faults, the nodes have work to do until the run ends.
-    pub has_faults: bool,
+    /// Whether the next wave may be launched beside it.
+    pub is_quiet: bool,
 }
 
 /// What went wrong in a run, if other runs can cause that.
@@ -49,8 +51,7 @@ pub(crate) struct Pacing {
     pub jobs: Jobs,
     /// If not, a run starts as soon as another has ended.
     pub has_waves: bool,
-    /// Whether a wave starts while the one before waits for its final reads.
-    pub overlaps: bool,
+    pub overlap: Overlap,
     /// Whether running beside others is our choice, and not that of `--jobs`, and so must not fail it.
     pub excuses_failures: bool,
     /// `None` if the size of a wave is fixed.
@@ -66,7 +67,7 @@ impl Pacing {
         Pacing {
             jobs,
             has_waves: false,
-            overlaps: false,
+            overlap: Overlap::Never,
             excuses_failures: false,
             usage,
             lateness_alone: Duration::ZERO,
@@ -77,13 +78,14 @@ impl Pacing {
         self.jobs.now.unwrap_or(NonZeroUsize::MIN)
     }
 
-    /// Returns the wave in which a run may start now. The `latest` wave has started `started` runs.
+    /// Returns the wave in which a run may start now. The `latest` wave has started runs with these `timeouts`.
     pub(super) fn admit(
         &self,
         active: &[Active],
-        (latest, started): (usize, usize),
+        (latest, timeouts): (usize, &[Timeout]),
         cores: usize,
     ) -> Option<usize> {
+        let started = timeouts.len();
         let is_over = |run: &Active| matches!(run.phase, Phase::Recovery | Phase::Checking);
         let own = || active.iter().filter(|run| run.wave == latest);
         if !self.has_waves {
@@ -94,10 +96,11 @@ impl Pacing {
             return (own().filter(|run| run.phase == Phase::Starting).count() < cores.div_ceil(2))
                 .then_some(latest);
         }
+        // The cost of a run is known only once it has ended, and the size of the next wave depends on it.
+        let is_measured = |usage: &Usage| timeouts.iter().all(|timeout| usage.has_measured(*timeout));
+        let may_overlap = self.overlap != Overlap::Never && self.usage.as_ref().is_none_or(is_measured);
         // Only one wave may linger, which bounds the memory.
-        let may_linger = |run: &Active| {
-            self.overlaps && self.jobs.now.is_some() && run.wave == latest && is_over(run) && !run.has_faults
-        };
+        let may_linger = |run: &Active| may_overlap && run.wave == latest && run.is_quiet;
         active.iter().all(may_linger).then_some(latest + 1)
     }
 
@@ -167,14 +170,13 @@ impl Pacing {
         }
     }
 
-    /// Gives up one thing after a `wave` that was too much: the overlap, or else one run. Returns false if runs are
-    /// strictly apart already.
+    /// Gives up one thing after a `wave` that was too much: one run, or the overlap. Returns false if runs are strictly
+    /// apart already.
     pub(super) fn step_back(&mut self, wave: &[Timeout]) -> bool {
-        if std::mem::take(&mut self.overlaps) {
-            return true;
-        }
-        let Some(fewer) = NonZeroUsize::new(wave.len().min(self.size().get()).saturating_sub(1)) else {
-            return false;
+        let fewer = NonZeroUsize::new(wave.len().min(self.size().get()).saturating_sub(1));
+        // Maelstrom's overlap is busy, and so the first suspect. A quiet one is the last.
+        let Some(fewer) = fewer.filter(|_| self.overlap != Overlap::AtOnce) else {
+            return std::mem::replace(&mut self.overlap, Overlap::Never) != Overlap::Never;
         };
         match &mut self.usage {
             Some(usage) => usage.step_back(wave),
@@ -185,13 +187,8 @@ impl Pacing {
     }
 
     pub(super) fn keep_apart(&mut self) {
-        self.overlaps = false;
+        self.overlap = Overlap::Never;
         self.usage = None;
         self.jobs = Jobs::fixed(NonZeroUsize::MIN);
-    }
-
-    /// Returns how long a run of the duration `each` holds up the next wave.
-    pub fn interval(&self, each: Duration, recovery: Duration) -> Duration {
-        if self.overlaps { each.saturating_sub(recovery) } else { each }
     }
 }

@@ -1,4 +1,6 @@
+use std::fs;
 use std::num::NonZeroUsize;
+use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -7,6 +9,7 @@ use node::StrategyKind;
 use tokio::sync::watch;
 
 use super::*;
+use crate::engine::RunRequest;
 use crate::spec::SweepSpec;
 
 /// A fake engine. A run's batch timeout sets its duration, and certain values trigger failures.
@@ -98,7 +101,7 @@ struct Log {
     lines: Vec<String>,
     attempts: Vec<u32>,
     late: usize,
-    overlaps: bool,
+    overlap: Option<Overlap>,
     has_waves: bool,
     excuses_failures: bool,
     fail_at: Option<usize>,
@@ -178,8 +181,9 @@ async fn bench(timeouts: &[u64], at_once: usize, log: Log) -> Bench {
 async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let folder = tempfile::tempdir().unwrap();
     let mut pacing = Pacing::new(at_once);
-    (pacing.overlaps, pacing.has_waves, pacing.excuses_failures) =
-        (log.overlaps, log.overlaps || log.has_waves, log.excuses_failures);
+    pacing.overlap = log.overlap.unwrap_or(Overlap::Never);
+    pacing.has_waves = log.overlap.is_some() || log.has_waves;
+    pacing.excuses_failures = log.excuses_failures;
     let schedule =
         Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None, guest: None };
     let (sender, receiver) = watch::channel(Stop::No);
@@ -194,11 +198,35 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
 
 #[tokio::test(start_paused = true)]
 async fn one_run_may_start_during_the_recovery_of_another() {
-    for (overlaps, most) in [(false, 1), (true, 2)] {
-        let bench = bench(&[15, 25, 35, 45], 1, Log { overlaps, ..Log::default() }).await;
+    for (overlap, most) in [(None, 1), (Some(Overlap::AtOnce), 2)] {
+        let bench = bench(&[15, 25, 35, 45], 1, Log { overlap, ..Log::default() }).await;
         bench.result.unwrap();
         assert_eq!(bench.mock.running.lock().unwrap().1, most);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wave_of_known_cost_is_overlapped_once_its_nodes_are_quiet() {
+    let two = Jobs { most: NonZeroUsize::new(2).unwrap(), now: None };
+    let begin = tokio::time::Instant::now();
+    // Each run has 1 ms of operations, and then recovers for ten seconds.
+    let timeouts = [10_005, 10_005, 10_005, 10_015, 10_005, 10_005];
+    let bench = bench_with(&timeouts, two, Log { overlap: Some(Overlap::WhenQuiet), ..Log::default() }).await;
+    let beginnings = bench.mock.beginnings.lock().unwrap();
+    let tenths: Vec<u128> = beginnings.iter().map(|at| (*at - begin).as_millis() / 100).collect();
+    assert_eq!(tenths, [0, 100, 100, 125, 125, 225]);
+}
+
+#[test]
+fn a_quiet_overlap_is_given_up_last_and_a_busy_one_first() {
+    let steps = |overlap| {
+        let mut pacing = Pacing::new(Jobs::fixed(NonZeroUsize::new(2).unwrap()));
+        pacing.overlap = overlap;
+        [(); 3].map(|()| (pacing.step_back(&[None; 2]), pacing.size().get(), pacing.overlap))
+    };
+    let (apart, no_further) = ((true, 1, Overlap::Never), (false, 1, Overlap::Never));
+    assert_eq!(steps(Overlap::WhenQuiet), [(true, 1, Overlap::WhenQuiet), apart, no_further]);
+    assert_eq!(steps(Overlap::AtOnce), [(true, 2, Overlap::Never), apart, no_further]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -43,6 +43,10 @@ impl Usage {
         self.measured.entry(timeout).or_default().push(cores.max(MIN_CORES));
     }
 
+    pub fn has_measured(&self, timeout: Timeout) -> bool {
+        self.measured.contains_key(&timeout)
+    }
+
     /// Estimates the cores of a run. The cost falls with the timeout, so that of the next shorter one is a bound.
     pub fn cores_of(&self, timeout: Timeout) -> Option<f64> {
         let (_, runs) = self.measured.range(..=timeout).next_back().or(self.measured.first_key_value())?;

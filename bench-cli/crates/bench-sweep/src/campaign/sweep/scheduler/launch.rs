@@ -1,0 +1,58 @@
+//! Prepares the directory of a run, and holds the run until its wave begins.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::Context as _;
+use bench_harness::settings::NodeCommand;
+use bench_test::runner::hold;
+
+use super::{Job, Schedule};
+use crate::engine::{Backend, Execute, RunRequest};
+
+/// Keeps a run from beginning its operations, until this value is dropped.
+pub(super) struct Hold(PathBuf);
+
+impl Hold {
+    pub fn new(directory: &Path) -> anyhow::Result<Hold> {
+        let file = directory.join(hold::FILE);
+        fs::write(&file, "").with_context(|| format!("cannot write {}", file.display()))?;
+        Ok(Hold(file))
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// Creates an empty directory for the run if it needs one, and builds the request for the engine.
+pub(super) fn prepare(
+    job: &Job,
+    node: NodeCommand,
+    schedule: &Schedule,
+    engine: &impl Execute,
+) -> anyhow::Result<RunRequest> {
+    let Job { run, directory, .. } = job;
+    if Backend::new(engine.kind(), &run.node).spawns_process() {
+        make_empty(directory)
+            .with_context(|| format!("cannot make the run's directory {}", directory.display()))?;
+    }
+    Ok(RunRequest {
+        run: run.clone(),
+        node,
+        // The run changes its working directory, so a relative path would be wrong.
+        directory: std::path::absolute(directory)?,
+        deadline: schedule.deadline.unwrap_or_else(|| engine.default_deadline(run)),
+    })
+}
+
+/// Creates or empties a directory, so that old result files are not mistaken for those of the new run.
+fn make_empty(directory: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(directory) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    fs::create_dir_all(directory)
+}
