@@ -146,7 +146,8 @@ fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
         return;
     }
     let place = flood("", "");
-    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2").replace("--vary flushEvery ", "");
+    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2 --no-plots")
+        .replace("--vary flushEvery ", "");
     for sign in ["building: go build", "[1/", "search: try", "check: 1", "check: with partitions"] {
         let (status, said) = interrupt_at(&place, &sweep, sign);
         assert!(status == Some(130) && said.contains("interrupted"), "{sign}: {status:?}\n{said}");

@@ -63,8 +63,9 @@ fn the_commands_of_tune_give_the_node_the_recommended_value() {
         ("$2", "--param wait=50,300 --node-args '--wait {wait}'"),
     ] {
         let place = place_with_node(timeout);
-        let tune =
-            format!("tune {SMALL} --bin './my node' {flags} --max-latency 9s --repetitions 2 --out best");
+        let tune = format!(
+            "tune {SMALL} --bin './my node' {flags} --max-latency 9s --repetitions 2 --out best --no-plots"
+        );
         let commands = printed_by(&place, &tune);
         let [sweep, test, further] = &commands[..] else { panic!("{commands:?}") };
         let [sweep, further] = [sweep, further].map(|command| format!("{command} --no-plots"));

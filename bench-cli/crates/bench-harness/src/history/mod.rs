@@ -33,7 +33,7 @@ impl Element {
 
     /// Creates the element for a number that a workload generated, which must be below 2³¹.
     pub const fn generated(number: u32) -> Element {
-        debug_assert!(number < Self::FIRST_OTHER);
+        assert!(number < Self::FIRST_OTHER);
         Element(number)
     }
 

@@ -396,7 +396,7 @@ impl Outcome {
 
     /// Creates the outcome of a run that failed without metrics.
     pub fn failed(status: Status, reason: impl Into<String>) -> Outcome {
-        debug_assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
+        assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
         Outcome { status, reason: reason.into(), metrics: None, transient: false, cause: None }
     }
 

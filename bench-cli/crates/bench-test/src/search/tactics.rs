@@ -31,7 +31,7 @@ impl<'a> Tactics<'a> {
 
     /// Uses a tactic with this probability, and returns its stream.
     pub(super) fn draw(&mut self, name: &'static str, probability: f64) -> Option<RngStream> {
-        debug_assert!(tactic_named(name).is_ok(), "{name}");
+        assert!(tactic_named(name).is_ok(), "{name}");
         let turn = self.used.iter().filter(|used| **used == name).count() as u8;
         let mix = |hash: u64, byte: u8| {
             (hash ^ u64::from(byte)).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(29)

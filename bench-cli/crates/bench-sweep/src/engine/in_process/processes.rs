@@ -154,7 +154,7 @@ impl Processes {
         self.recent.on_delivery(now, id);
         let stages = self.stages(now);
         let process = &mut self.processes[id.index()];
-        debug_assert!(process.node.is_some(), "the network keeps a node's messages until its launch");
+        assert!(process.node.is_some(), "the network keeps a node's messages until its launch");
         // If the node is about to wake up for an earlier message, it reads this one at the same time.
         let waiting = &mut process.stdin.messages;
         let readable_at = match waiting.back() {
