@@ -8,7 +8,7 @@ BENCH := $(CARGO) run --release --locked --quiet --bin bench-cli --
 # The folder of the sweep. By default bench-cli names a new one, such as results/sweep-20260131-120000. With
 # `make sweep OUT=results/mine`, the same command resumes the sweep, and SWEEP_FLAGS=--force starts over.
 OUT ?=
-# More flags, such as SWEEP_FLAGS='--strategy hub,direct --repetitions 5'.
+# More flags, such as SWEEP_FLAGS='--strategy hub,direct --runs 5'.
 SWEEP_FLAGS ?=
 
 .DEFAULT_GOAL := help

@@ -42,7 +42,7 @@ pub struct DescriptionArgs {
     /// Settings and limits of a challenge, such as 3e
     ///
     /// Settings are its nodes, workload and faults. They override --spec, and other flags override
-    /// them. 3d,3e gives both answers from one sweep.
+    /// them. `sweep` takes 3d,3e, and gives both answers.
     #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::last(name), file)))]
     challenge: Option<(String, SpecFile)>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s

@@ -24,7 +24,7 @@ use clap::Args;
 pub struct EngineArgs {
     #[command(flatten)]
     pub(crate) clock: ClockArgs,
-    /// Maelstrom's script, folder or jar [default: MAELSTROM, then that of --spec, then PATH, then ./maelstrom/maelstrom]
+    /// Maelstrom's script, folder or jar [default: MAELSTROM, then that of the stored sweep, then PATH, then ./maelstrom/maelstrom]
     #[arg(long, value_name = "PATH", hide_short_help = true)]
     pub(crate) maelstrom: Option<PathBuf>,
     /// What `--maelstrom` named for the stored sweep that this command continues.

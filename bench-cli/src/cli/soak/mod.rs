@@ -35,7 +35,7 @@ use super::output::invocation;
   bench-cli soak --runs 1000 --strategy hub
 
 soak reduces a failing run to a smaller one that fails in the same way, and prints the command that repeats it. Without \
---bin, it searches runs of the bundled node.
+--bin or --source, it searches runs of the bundled node.
 
 The runs have the faults that the node's challenge has. --nemesis, --loss and --duplication name others. The value of any \
 other flag is the same in all runs.

@@ -13,6 +13,7 @@ use bench_sweep::campaign::sweep::{CSV_FILE, Options, StoredSweep};
 use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
+use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::shell;
 use bench_test::output::wrap;
@@ -35,12 +36,12 @@ pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Resul
         false => format!("about {}", rounded(outlook.duration)),
     };
     outln!(
-        "search: {} of {} configurations once, {} at a time on the {} engine, {duration}",
+        "search: {} of {} configurations once, {} at a time {}, {duration}",
         outlook.first,
         // The values of the source may lie beside the listed ones.
         outlook.grid.max(outlook.first),
         outlook.jobs,
-        outlook.engine
+        with_engine(outlook.engine)
     );
     let end = match spec.budget {
         Some(Budget::Runs(runs)) => format!("up to {} with search and check", count(runs, "run")),
@@ -49,8 +50,16 @@ pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Resul
     };
     outln!("search: repeat those that may be best, {end}");
     let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
-    outln!("check: {fresh} of the best one on the {} engine", spec.sweep.engine);
+    outln!("check: {fresh} of the best one {}", with_engine(spec.sweep.engine));
     Ok(())
+}
+
+fn with_engine(engine: EngineKind) -> &'static str {
+    match engine {
+        EngineKind::Maelstrom => "under Maelstrom",
+        EngineKind::Embedded => "in real time",
+        EngineKind::Simulated => "in simulated time",
+    }
 }
 
 pub(super) fn print_heading(Scenario { flags, .. }: &Scenario) {

@@ -1,6 +1,6 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
-use bench_sweep::analysis::caveat::{self};
+use bench_sweep::analysis::caveat;
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;

@@ -30,7 +30,11 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
     let varying = Parameter::varying(one.iter().chain(other).map(|record| &record.run));
     all.retain(|parameter| !matches!(parameter, Parameter::Setting(_)) || varying.contains(parameter));
     let parameters = all.iter().map(|parameter| {
-        differing(&|record| parameter.label(&record.run), &|record| parameter.of(&record.run))
+        let label = |record: &RunRecord| match parameter.label(&record.run) {
+            label if label.is_empty() => format!("no {}", parameter.name().replace('_', " ")),
+            label => label,
+        };
+        differing(&label, &|record| parameter.of(&record.run))
     });
     [differing(&RunRecord::series, &|_| None)].into_iter().chain(parameters).flatten().collect()
 }

@@ -38,10 +38,10 @@ pub struct SearchArgs {
     /// Challenge of Gossip Glomers that the node solves, such as 5b
     #[arg(long, value_name = "NAME", requires = "program")]
     pub challenge: Option<String>,
-    /// How long to search [default with --bin: 5m]
+    /// How long to search [default for your node: 5m]
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     pub time: Option<Duration>,
-    /// Number of runs [default: 10000 without --bin and --for]
+    /// Number of runs [default for the bundled node: 10000, unless --for is given]
     #[arg(long, aliases = ["test-count", "repetitions"], value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     pub runs: Option<u64>,

@@ -65,7 +65,7 @@ pub struct VerbosityArgs {
 /// The flags that choose between real time and simulated time.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct ClockArgs {
-    /// maelstrom, simulated, embedded or auto
+    /// maelstrom, simulated, embedded (real time) or auto
     #[arg(long, value_parser = one_of(&ENGINES), ignore_case = true, hide_possible_values = true)]
     engine: Option<EngineChoice>,
     /// Run the nodes in real time, as --engine embedded does
