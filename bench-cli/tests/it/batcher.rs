@@ -1,6 +1,7 @@
 //! `--batcher`, and the answer for a node without a batch timeout.
 #![cfg(simulated)]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
@@ -61,6 +62,22 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     assert!(!says(&place, "plot out batched -o both.svg", 0, " with a batcher").contains('→'));
     says(&place, &format!("{sweep} --force --batch-timeout none"), 3, "sweep --spec out --batcher");
     assert!(!place.path("out/answer/batcher").exists());
+}
+
+#[test]
+fn a_forecast_measures_no_default_timeout_beyond_the_first_that_is_too_slow() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = forwarder("", "");
+    let limits = "--max-msgs-per-op 0.45 --max-latency 180ms";
+    let sweep = format!("sweep --source . {SMALL} --node-count 2 {limits} --out out");
+    says(&place, &sweep, 0, "With a batcher in front");
+    let batched = records(&place.path("out/answer/batcher"));
+    let timeouts: BTreeSet<u64> = batched.iter().filter_map(|record| record.run.batch_timeout_ms()).collect();
+    assert_eq!(timeouts, [50, 100, 150, 300].into());
+    assert!(!says(&place, &sweep, 0, "With a batcher in front").contains("unfinished"));
+    assert_eq!(records(&place.path("out/answer/batcher")), batched);
 }
 
 #[test]

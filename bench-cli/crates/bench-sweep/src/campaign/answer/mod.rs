@@ -8,12 +8,13 @@
 //! These runs lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid. Each step depends only
 //! on the runs before it, so the same command resumes it.
 
-mod forecast;
+mod batcher;
 pub(crate) mod manifest;
 mod patches;
 pub(crate) mod removal;
 mod search;
 mod stored;
+mod tree;
 
 use std::collections::HashSet;
 

@@ -1,17 +1,15 @@
-//! Measures what another design would give: a batcher in front of the node, and the topology `tree4`.
+//! Measures what the topology `tree4` would give a node that follows the suggested one.
 
 use std::time::Duration;
 
 use anyhow::Context;
 use bench_harness::settings::Topology;
-use bench_test::options::batcher;
 
-use super::{BATCHER, Freedom, Question, TREE};
+use super::{Question, TREE};
 use crate::analysis::Goal;
 use crate::analysis::conclusions::{Decision, View, conclude};
-use crate::campaign::sweep::{self, Event, Observer, folder};
+use crate::campaign::sweep::{Event, Observer, folder};
 use crate::record::RunRecord;
-use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// The forecast for `tree4` tries up to this many timeouts, with one run each.
@@ -24,42 +22,13 @@ const AIMED_LOAD: f64 = 0.9;
 const LOAD_TOLERANCE: f64 = 0.04;
 
 impl Question<'_> {
-    /// Returns the sweep with a batcher, if the node has no batch timeout and needs fewer messages.
-    pub(super) fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
-        let Some(timeouts) = self.options.kept_node.batcher_timeouts() else { return Ok(None) };
-        let runs = self.runs();
-        let conclusions = conclude(&runs, View::new(self.limits));
-        if !conclusions.decisions().any(|(_, decision)| decision.needs_batching()) {
-            return Ok(None);
-        }
-        let mut spec = self.grid.spec.clone();
-        spec.env.insert(0, batcher::template());
-        spec.grid.give(BATCH_TIMEOUT, &timeouts.0)?;
-        spec.axis = None;
-        Ok(Some(spec))
-    }
-
-    pub(super) fn forecast_batcher(
-        &self,
-        spec: &SweepSpec,
-        freedom: Freedom,
-        observer: &mut impl Observer,
-    ) -> anyhow::Result<()> {
-        let mut options = self.options_in(BATCHER)?;
-        options.kept_node = options.kept_node.behind_batcher();
-        observer.on(Event::Noted("forecast: with a batcher in front of the node"))?;
-        let grid = sweep::run(spec, &options, observer)?;
-        let question = Question { grid: &grid, limits: self.limits, options: &options };
-        if grid.stopped || !question.needs_runs() { Ok(()) } else { question.answer(freedom, observer) }
-    }
-
     /// Finds a good timeout for `tree4`, within the last of the limits.
     pub(super) fn forecast_tree(&self, observer: &mut impl Observer) -> anyhow::Result<()> {
         let runs = self.runs();
         let conclusions = conclude(&runs, View::new(self.limits));
         let Some((_, decision)) = conclusions.decisions().last() else { return Ok(()) };
         let Some(start) = decision.start_of_tree() else { return Ok(()) };
-        if conclusions.scenarios().len() > 1 || !start.is_simulated() {
+        if conclusions.scenarios().len() > 1 || !start.is_simulated() || self.is_stopped() {
             return Ok(());
         }
         observer.on(Event::Noted("forecast: with --topology tree4"))?;
@@ -121,7 +90,8 @@ fn duration(ms: f64) -> Duration {
     Duration::from_millis(ms as u64)
 }
 
-fn latency_load(goal: &Goal, record: &RunRecord) -> Option<f64> {
+/// Returns the share of the tightest limit on latency that a correct run takes.
+pub(super) fn latency_load(goal: &Goal, record: &RunRecord) -> Option<f64> {
     let loads = goal.loads(&[record]).into_iter().filter(|(metric, _)| metric.is_latency() && record.is_ok());
     loads.map(|(_, load)| load).reduce(f64::max)
 }
