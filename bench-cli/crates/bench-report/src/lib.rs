@@ -15,11 +15,23 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
 mod compat;
+pub mod plot;
+
+// Only `bench-cli` may use these. To rustdoc they are private, since it would leave out the released items of a hidden
+// module even where `compat` exports them.
+#[cfg(doc)]
+mod formats;
+#[cfg(not(doc))]
 #[doc(hidden)]
 pub mod formats;
-pub mod plot;
+#[cfg(doc)]
+mod sentences;
+#[cfg(not(doc))]
 #[doc(hidden)]
 pub mod sentences;
+#[cfg(doc)]
+mod tables;
+#[cfg(not(doc))]
 #[doc(hidden)]
 pub mod tables;
 

@@ -41,7 +41,7 @@ pub(crate) fn share_wave<T>(
         scope.spawn(move || guest(&of_guest, &mut Waiting { is_launched, may_begin }));
         let _ = launched.recv();
         let mut of_host = options.clone();
-        of_host.measured_jobs.guest = Some(release);
+        of_host.measured_jobs.invite(release);
         host(&of_host)
     })
 }
@@ -65,7 +65,7 @@ mod tests {
             let host = |options: &Options| {
                 note("host launched");
                 if releases {
-                    options.measured_jobs.guest.as_ref().unwrap().send(()).unwrap();
+                    options.measured_jobs.guest().unwrap().send(()).unwrap();
                 }
             };
             share_wave(&Options::new("out").unwrap(), guest, host);

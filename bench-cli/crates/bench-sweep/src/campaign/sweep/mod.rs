@@ -379,7 +379,7 @@ impl Prepared {
             start_cost,
             deadline,
             latest_start,
-            guest: options.measured_jobs.guest.clone(),
+            guest: options.measured_jobs.guest(),
         };
         let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
         recorder.observer.on(Event::Ended)?;

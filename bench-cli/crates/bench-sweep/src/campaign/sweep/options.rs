@@ -2,6 +2,7 @@
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
+use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -85,19 +86,30 @@ pub struct Options {
 /// The number of parallel runs that the machine can sustain, once it has been measured. Clones share their
 /// state, so that the many sweeps of one `tune` search need to measure it only once.
 #[derive(Clone, Debug, Default)]
-pub struct MeasuredJobs {
+pub struct MeasuredJobs(BetweenSweeps);
+
+#[derive(Clone, Debug, Default)]
+struct BetweenSweeps {
     pacing: Arc<Mutex<Option<Pacing>>>,
-    /// See [`super::guest`].
-    pub(super) guest: Option<std::sync::mpsc::Sender<()>>,
+    guest: Option<Sender<()>>,
 }
 
 impl MeasuredJobs {
     pub(crate) fn get(&self) -> Option<Pacing> {
-        self.pacing.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.pacing.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     pub(super) fn set(&self, pacing: Pacing) {
-        *self.pacing.lock().unwrap_or_else(PoisonError::into_inner) = Some(pacing);
+        *self.0.pacing.lock().unwrap_or_else(PoisonError::into_inner) = Some(pacing);
+    }
+
+    /// Returns what lets a run of another sweep begin; see [`super::guest`].
+    pub(super) fn guest(&self) -> Option<Sender<()>> {
+        self.0.guest.clone()
+    }
+
+    pub(super) fn invite(&mut self, guest: Sender<()>) {
+        self.0.guest = Some(guest);
     }
 }
 
