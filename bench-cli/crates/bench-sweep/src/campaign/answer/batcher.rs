@@ -1,5 +1,7 @@
 //! Measures what a batcher would give a node that has no batch timeout.
 
+use std::collections::HashMap;
+
 use bench_test::options::batcher;
 use bench_test::options::engine::EngineKind;
 
@@ -11,7 +13,7 @@ use crate::record::RunRecord;
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Limits, Parameter, SweepSpec};
 
-/// So many timeouts are measured in any case, for the line.
+/// The fit needs this many timeouts, so they are measured even if the first is too slow.
 const MIN_TIMEOUTS: usize = 3;
 
 impl Question<'_> {
@@ -87,12 +89,18 @@ fn with_first_timeouts(spec: &SweepSpec, count: usize) -> SweepSpec {
 /// Returns whether each configuration with the longest timeout misses a limit on latency in most of its runs.
 fn ends_too_slow(records: &[RunRecord], limits: &Limits) -> bool {
     let longest = records.iter().filter_map(|record| record.run.batch_timeout).max();
-    let last: Vec<&RunRecord> = records.iter().filter(|record| record.run.batch_timeout == longest).collect();
-    let is_slow = |record: &&&RunRecord| latency_load(&limits.goal(), record).is_some_and(|load| load >= 1.0);
-    last.iter().all(|one| {
-        let same = || last.iter().filter(|other| other.run.configuration() == one.run.configuration());
-        2 * same().filter(is_slow).count() > same().count()
-    })
+    let mut by_configuration: HashMap<_, Vec<&RunRecord>> = HashMap::new();
+    for record in records.iter().filter(|record| record.run.batch_timeout == longest) {
+        by_configuration.entry(record.run.configuration()).or_default().push(record);
+    }
+    by_configuration.values().all(|runs| are_mostly_too_slow(runs, limits))
+}
+
+fn are_mostly_too_slow(runs: &[&RunRecord], limits: &Limits) -> bool {
+    let goal = limits.goal();
+    let loads = runs.iter().filter_map(|record| latency_load(&goal, record));
+    let too_slow = loads.filter(|load| *load >= 1.0).count();
+    2 * too_slow > runs.len()
 }
 
 #[cfg(test)]

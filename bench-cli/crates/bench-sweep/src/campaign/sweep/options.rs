@@ -12,8 +12,7 @@ use bench_test::options::engine::ClockKind;
 use bench_test::options::start_date::StartDate;
 
 use super::kept_node::KeptNode;
-use super::scheduler::Overlap;
-use super::scheduler::{Jobs, Pacing};
+use super::scheduler::{Jobs, Overlap, Pacing};
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
 use crate::record::Status;

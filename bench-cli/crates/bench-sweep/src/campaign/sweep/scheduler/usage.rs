@@ -20,8 +20,9 @@ pub(super) struct Usage {
     budget: f64,
     /// The budgets that late waves have given up, the latest last.
     earlier: Vec<f64>,
-    /// The punctual waves since the budget last changed, and how many of them take it up again.
+    /// The number of punctual waves since the budget last changed.
     punctual: u32,
+    /// The number of punctual waves after which the budget rises again.
     needed: u32,
     /// Whether the last change has raised the budget.
     has_returned: bool,
