@@ -43,7 +43,7 @@ fn a_seed_repeats_a_run() {
         ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 50 --nemesis partition,kill,pause"),
     ] {
         let run = |seed: &str| {
-            let flags = format!("{flags} --time-limit 3 --recovery 1 --nemesis-interval 1 --seed {seed}");
+            let flags = format!("{flags} --time-limit 5 --recovery 2 --nemesis-interval 1 --seed {seed}");
             let output = test(folder.path(), &fixture_node(name), &flags);
             assert!(stdout(&output).starts_with("Nodes run in simulated time"), "{}", stdout(&output));
             history(folder.path())
