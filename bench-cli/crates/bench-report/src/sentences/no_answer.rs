@@ -76,6 +76,9 @@ pub(super) fn need(
 }
 
 pub(super) fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> String {
+    if let Some(row) = candidate.runs.iter().find(|row| row.has_unknown_verdict()) {
+        return format!("is not known to be correct ({})", row.measured.reason);
+    }
     match decision.obstacle(candidate) {
         Obstacle::Missing(metric) => format!("has no value of {}", metric.label),
         Obstacle::TooFewRuns if candidate.judgement.is_within_limits() => {

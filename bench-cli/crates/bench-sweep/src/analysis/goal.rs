@@ -35,6 +35,7 @@ impl Goal {
     /// Returns whether `run` is correct and below every bound. A metric that was not measured meets none.
     pub fn is_met_by(&self, run: &RunRecord) -> bool {
         run.is_ok()
+            && !run.has_unknown_verdict()
             && self.bounds.iter().all(|(metric, limit)| metric.of(run).is_some_and(|value| value < *limit))
     }
 

@@ -66,7 +66,7 @@ pub struct RunRecord {
 pub struct Measured {
     /// How the run ended.
     pub status: Status,
-    /// Why the run failed, in one sentence; empty if it is ok.
+    /// Why the run failed, in one sentence; empty if it is ok, unless it is a typed row with an unknown verdict.
     pub reason: String,
     /// The metrics, if the run produced results.
     pub figures: Option<Metrics>,
@@ -108,6 +108,12 @@ impl RunRecord {
         !self.is_ok()
             || self.metrics().is_none_or(|metrics| metrics.validity != Validity::Unknown)
             || self.run.has_settings()
+    }
+
+    /// Returns whether this is a typed row whose verdict, such as `done`, says neither that it passed nor that it failed.
+    #[doc(hidden)]
+    pub fn has_unknown_verdict(&self) -> bool {
+        !self.has_verdict() && !self.measured.reason.is_empty()
     }
 
     /// Returns whether the run had a simulated clock to its end.

@@ -21,6 +21,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
+use bench_harness::plural::count;
 use bench_test::options::value::Value;
 use bench_test::text;
 
@@ -28,7 +29,7 @@ use self::columns::{Chosen, Column};
 use self::grid::Row;
 use self::heading::{Heading, Role};
 use self::tables::Table;
-use self::values::is_failure;
+use self::values::{Correctness, is_failure};
 use super::{
     Distribution, MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status, Validity,
 };
@@ -98,11 +99,21 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
     ];
     let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
     let axis = used.iter().find(|column| Some(column.index) == axis && column.role == Role::Other);
-    Ok(TypedTable {
-        records,
-        axis: axis.map(|column| Parameter::User(column.heading.name())),
-        notes: lists.map(|(title, list)| format!("{title} {}", first_names(&list, MAX_LISTED))).collect(),
-    })
+    let mut notes: Vec<String> =
+        lists.map(|(title, list)| format!("{title} {}", first_names(&list, MAX_LISTED))).collect();
+    notes.extend(note_on_unknown_words(&records));
+    Ok(TypedTable { records, axis: axis.map(|column| Parameter::User(column.heading.name())), notes })
+}
+
+/// Says which rows cannot be recommended, and what to write instead.
+fn note_on_unknown_words(records: &[RunRecord]) -> Option<String> {
+    let doubted: Vec<&RunRecord> = records.iter().filter(|record| record.has_unknown_verdict()).collect();
+    let reason = &doubted.first()?.measured.reason;
+    Some(format!(
+        "drawn and fitted, but never recommended: {} with an unknown verdict ({reason}). A correct run has ok, \
+         valid, passed, true or yes as its status, and 0 lost values",
+        count(doubted.len(), "row")
+    ))
 }
 
 /// The records of one block of rows.
@@ -278,11 +289,16 @@ fn record<'a>(
 ) -> Result<RunRecord, String> {
     let mut run = RunSpec::without_settings(Node::Program(name.into()));
     let mut metrics = Metrics { validity: Validity::Unknown, ..Metrics::missing() };
-    let (mut measured, mut failure) = (super::columns::blank().measured, None);
+    let mut measured = super::columns::blank().measured;
+    let mut failure = None;
+    let mut doubt = None;
     for (Column { index, heading, role }, value) in cells {
         let (cell, duration) = (row.cell(*index), value.as_ref().and_then(Value::as_duration));
-        if values::rules_out(*role, cell) {
-            failure = Some(format!("the table says {cell:?} under {:?}", heading.text));
+        let quotation = || format!("the table says {cell:?} under {:?}", heading.text);
+        match values::correctness(*role, cell) {
+            Correctness::Failed => failure = Some(quotation()),
+            Correctness::UnknownWord => doubt = Some(quotation()),
+            Correctness::NoObjection => {}
         }
         match (role, value) {
             (Role::BatchTimeout | Role::Other, None) => return Err(format!("no {:?}", heading.text)),
@@ -309,6 +325,7 @@ fn record<'a>(
     }
     run.parameters.sort();
     measured.status = if failure.is_some() { Status::Invalid } else { Status::Ok };
-    (measured.reason, measured.figures) = (failure.unwrap_or_default(), Some(metrics));
+    measured.reason = failure.or(doubt).unwrap_or_default();
+    measured.figures = Some(metrics);
     Ok(RunRecord { run, measured })
 }

@@ -319,7 +319,9 @@ fn only_a_row_that_is_known_to_be_good_passes() {
     let cases = [
         (":valid?", "true", ":unknown"),
         ("valid", "Y", "N"),
-        ("status", "✅", ""),
+        ("status", "✅", "❌"),
+        ("status", "OK", "not ok"),
+        ("verdict", ":valid? true", ":valid? false"),
         ("correct", "3/3", "2/3"),
         ("result", "ok", "invalid"),
         ("notes", "nothing lost", "lost 3 values"),
@@ -329,5 +331,29 @@ fn only_a_row_that_is_known_to_be_good_passes() {
         let text = format!("timeout,msgs/op,{heading}\n100,12,{good}\n800,3,{bad}\n");
         let records = super::parse(&text, "table.csv".as_ref()).unwrap().records;
         assert_eq!([records[0].is_ok(), records[1].is_ok()], [true, false], "{text}");
+        assert!(!records[0].has_unknown_verdict(), "{text}");
+    }
+}
+
+#[test]
+fn a_row_with_an_unknown_verdict_has_its_figures_but_meets_no_limit() {
+    let limits = crate::spec::Limits { msgs_per_op: Some(20.0), ..Default::default() };
+    let cases = [
+        ("status", "ok", "done"),
+        ("status", "ok", "completed"),
+        ("status", "ok", ""),
+        ("status", "ok", "n/a"),
+        ("valid?", "yes", "probably ok"),
+        ("verdict", "pass", "best"),
+        ("verdict", "pass", "meets 3e"),
+        ("lost", "0", "unchecked"),
+    ];
+    for (heading, good, unknown) in cases {
+        let text = format!("timeout,msgs/op,{heading}\n100,12,{good}\n800,3,{unknown}\n");
+        let table = super::parse(&text, "table.csv".as_ref()).unwrap();
+        let [passed, doubted] = &table.records[..] else { panic!("{text}") };
+        assert!(doubted.is_ok() && doubted.msgs_per_op() == Some(3.0), "{text}");
+        assert!(limits.are_met_by(passed) && !limits.are_met_by(doubted), "{text}");
+        assert!(table.notes.last().unwrap().contains("never recommended: 1 row"), "{:?}", table.notes);
     }
 }

@@ -26,32 +26,69 @@ pub(super) fn is_verdict_of_failure(cell: &str) -> bool {
         && !words.has("no not none nothing never 0 without")
 }
 
-/// Returns whether a `cell` of a column with this `role` keeps its row from passing. Only a known word of success is
-/// a good verdict.
-pub(super) fn rules_out(role: Role, cell: &str) -> bool {
-    const SUCCESS: &str =
-        "true yes y ok okay valid pass passed passes success successful good correct 1 t wahr ja";
+/// What a cell says about the correctness of its run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Correctness {
+    NoObjection,
+    /// A word such as `done`. The figures are used, but the run does not pass.
+    UnknownWord,
+    Failed,
+}
+
+const SUCCESS: &str =
+    "true yes y ok okay valid pass passed passes success successful good correct 1 t wahr ja";
+
+/// Reads a `cell` of a column with this `role`. Only a known word passes or fails a run.
+pub(super) fn correctness(role: Role, cell: &str) -> Correctness {
     match role {
-        Role::Verdict => {
-            let word = Heading::new(cell).name();
-            let is_ticked = word.is_empty() && cell.contains(['✅', '✓', '✔']);
-            let is_all =
-                cell.split_once('/').is_some_and(|(ok, runs)| ok.trim() == runs.trim() && ok.trim() != "0");
-            !is_ticked
-                && !is_all
-                && !SUCCESS.split(' ').any(|known| known == word)
-                && !cell.contains("looks good")
-        }
-        Role::Remark => is_verdict_of_failure(cell),
-        Role::Losses => {
-            let is_zero = Quantity::parse(cell)
-                .is_some_and(|count| count.value(count.decimal_mark().unwrap_or('.')) == Some(0.0));
-            !is_zero
-                && !is_missing(cell)
-                && !Heading::new(cell).has("no none false")
-                && !["()", "[]"].contains(&cell)
-        }
-        role => role.is_metric() && is_failure(cell),
+        Role::Verdict => of_verdict(cell),
+        Role::Losses => of_losses(cell),
+        Role::Remark if is_verdict_of_failure(cell) => Correctness::Failed,
+        _ if role.is_metric() && is_failure(cell) => Correctness::Failed,
+        _ => Correctness::NoObjection,
+    }
+}
+
+fn of_verdict(cell: &str) -> Correctness {
+    const FAILURE: &str = "false no 0 unknown loses errors incorrect wrong bad broken falsch nein";
+    if let Some((correct, runs)) = fraction(cell) {
+        return if correct == runs && runs > 0 { Correctness::NoObjection } else { Correctness::Failed };
+    }
+    let words = Heading::new(cell);
+    let name = words.name();
+    let is_negated = words.has("not") && words.has(SUCCESS);
+    let is_crossed = cell.contains(['❌', '✗', '✘', '✖']);
+    if is_failure(cell) || words.has(FAILURE) || is_negated || is_crossed || ["n", "f"].contains(&&*name) {
+        return Correctness::Failed;
+    }
+    let is_ticked = name.is_empty() && cell.contains(['✅', '✓', '✔']);
+    // Several words may agree, as in Maelstrom's `:valid? true`.
+    let is_success = name.split('_').all(|word| SUCCESS.split(' ').any(|known| known == word));
+    if is_ticked || is_success || cell.contains("looks good") {
+        Correctness::NoObjection
+    } else {
+        Correctness::UnknownWord
+    }
+}
+
+/// Reads a count of correct runs, such as `2/3`.
+fn fraction(cell: &str) -> Option<(u32, u32)> {
+    let (correct, runs) = cell.split_once('/')?;
+    Some((correct.trim().parse().ok()?, runs.trim().parse().ok()?))
+}
+
+fn of_losses(cell: &str) -> Correctness {
+    let words = Heading::new(cell);
+    let is_zero = Quantity::parse(cell)
+        .is_some_and(|count| count.value(count.decimal_mark().unwrap_or('.')) == Some(0.0));
+    if is_zero || is_missing(cell) || words.has("no none false") || ["()", "[]"].contains(&cell) {
+        return Correctness::NoObjection;
+    }
+    let has_count = cell.contains(|digit| matches!(digit, '1'..='9'));
+    if has_count || is_failure(cell) || words.has("yes y true some few several many all") {
+        Correctness::Failed
+    } else {
+        Correctness::UnknownWord
     }
 }
 
