@@ -42,7 +42,10 @@ pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
                     log::info!("asked to stop");
                     sender.send_replace(Stop::Soon);
                 }
-                _ if RUNS_FINISHED.load(Ordering::Relaxed) => std::process::exit(i32::from(INTERRUPTED)),
+                _ if RUNS_FINISHED.load(Ordering::Relaxed) => {
+                    bench_test::source::clean_up();
+                    std::process::exit(i32::from(INTERRUPTED))
+                }
                 Some(stop) => {
                     log::info!("asked to stop at once");
                     sender.send_replace(stop);

@@ -5,9 +5,16 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use rustix::process::Signal;
 use signal_hook::flag;
+use signal_hook::iterator::Signals;
+
+use crate::error::RunError;
+
+/// Added to a signal's number to give the exit status of a process that the signal killed, as in shells.
+pub(crate) const SIGNAL_EXIT_BASE: i32 = 128;
 
 /// The signals that end a run: Ctrl-C, a request to end, and the loss of the terminal.
 const SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
@@ -22,6 +29,8 @@ struct Flags {
     arrived: Arc<AtomicUsize>,
     /// The number of live [`CaughtSignals`] guards.
     holders: AtomicUsize,
+    /// Whether a guard has returned a signal to its holder.
+    was_seen: AtomicBool,
 }
 
 /// Whether the signal handlers are installed. [`FLAGS`] cannot be used to check this, because the first
@@ -30,6 +39,9 @@ static IS_CATCHING: AtomicBool = AtomicBool::new(false);
 
 /// Whether the process has a handler of its own, so that signals never take their default action.
 static HAS_OWN_HANDLER: AtomicBool = AtomicBool::new(false);
+
+/// Whether [`clean_up_before_exit`] has replaced the default action.
+static CLEANS_UP: AtomicBool = AtomicBool::new(false);
 
 static IS_HUP_IGNORED: OnceLock<bool> = OnceLock::new();
 
@@ -65,7 +77,9 @@ impl CaughtSignals {
 
     /// Returns the most recently caught signal.
     pub fn arrived(&self) -> Option<Signal> {
-        Signal::from_named_raw(self.0.arrived.load(Ordering::SeqCst) as i32)
+        let signal = Signal::from_named_raw(self.0.arrived.load(Ordering::SeqCst) as i32)?;
+        self.0.was_seen.store(true, Ordering::SeqCst);
+        Some(signal)
     }
 }
 
@@ -88,6 +102,52 @@ pub fn take_over() {
     }
 }
 
+/// Runs `work`, which starts tools such as compilers, and fails with [`RunError::Interrupted`] after a signal.
+pub(crate) fn interruptible<T>(work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let caught = CaughtSignals::catch()?;
+    let result = work();
+    // Ctrl-C also ends the tools, whose errors then say nothing about the source.
+    caught.arrived().map_or(result, |signal| Err(RunError::Interrupted(signal).into()))
+}
+
+/// Makes a signal that nothing catches or handles call `clean_up`, and then exit with status 128 plus its number.
+/// What `clean_up` returns is held until the exit. Only the first call has an effect.
+pub(crate) fn clean_up_before_exit<T: 'static>(clean_up: fn() -> T) -> io::Result<()> {
+    if CLEANS_UP.swap(true, Ordering::SeqCst) {
+        return Ok(());
+    }
+    let ending = SIGNALS.into_iter().filter(|signal| *signal != Signal::HUP || !is_hup_ignored());
+    let mut signals = Signals::new(ending.map(Signal::as_raw))?;
+    let flags = FLAGS.as_ref().map_err(|error| io::Error::from(error.kind()))?;
+    flags.default_applies.store(false, Ordering::SeqCst);
+    std::thread::spawn(move || {
+        for signal in signals.forever() {
+            if !HAS_OWN_HANDLER.load(Ordering::SeqCst) && !is_seen_by_holder(flags) {
+                crate::errln!("error: interrupted");
+                let _held = clean_up();
+                std::process::exit(SIGNAL_EXIT_BASE + signal);
+            }
+        }
+    });
+    Ok(())
+}
+
+/// Waits until the holder of a guard has seen the latest signal. Returns false if there is no such holder, or if the
+/// guard ends first.
+fn is_seen_by_holder(flags: &Flags) -> bool {
+    loop {
+        // This also lets the other handlers of the signal finish.
+        std::thread::sleep(Duration::from_millis(5));
+        let may_be_seen = has_arrived();
+        if flags.was_seen.swap(false, Ordering::SeqCst) {
+            return true;
+        }
+        if !may_be_seen {
+            return false;
+        }
+    }
+}
+
 /// Returns whether SIGHUP is ignored, as under `nohup`. If this is asked before the first run, it stays ignored.
 #[doc(hidden)]
 pub fn is_hup_ignored() -> bool {
@@ -100,7 +160,8 @@ pub fn is_hup_ignored() -> bool {
 impl Drop for CaughtSignals {
     fn drop(&mut self) {
         if self.0.holders.fetch_sub(1, Ordering::SeqCst) == 1 {
-            self.0.default_applies.store(!HAS_OWN_HANDLER.load(Ordering::SeqCst), Ordering::SeqCst);
+            let is_handled = HAS_OWN_HANDLER.load(Ordering::SeqCst) || CLEANS_UP.load(Ordering::SeqCst);
+            self.0.default_applies.store(!is_handled, Ordering::SeqCst);
         }
     }
 }

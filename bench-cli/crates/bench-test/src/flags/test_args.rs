@@ -20,10 +20,12 @@ use super::{no_effect, refusal};
 use crate::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
 use crate::config::Verbosity;
 use crate::config::{CrashPoint, TestConfig};
+use crate::error::RunError;
 use crate::options::engine::{ClockKind, EngineKind};
 use crate::options::setting_table::SettingDef;
 use crate::options::start_date::StartDate;
 use crate::options::usage::{UsageError, random_seed};
+use crate::signals::SIGNAL_EXIT_BASE;
 use crate::source::Purpose;
 use crate::suite::plan_file::PlanFile;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
@@ -132,7 +134,11 @@ impl Invocation {
                 args.verbosity.quiet,
             )
             .map_err(|error| {
-                let status = if error.is::<UsageError>() { BAD_ARGUMENTS_STATUS } else { CRASHED_STATUS };
+                let status = match error.downcast_ref() {
+                    Some(RunError::Interrupted(signal)) => (SIGNAL_EXIT_BASE + signal.as_raw()) as u8,
+                    _ if error.is::<UsageError>() => BAD_ARGUMENTS_STATUS,
+                    _ => CRASHED_STATUS,
+                };
                 EarlyExit { status, ..EarlyExit::from(error) }
             })?;
         if args.node_flags.source.source.is_some() && args.clock()? == ClockKind::Real {

@@ -12,8 +12,7 @@ use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
-/// Added to a signal's number to give the exit status of a process that the signal killed, as in shells.
-const SIGNAL_EXIT_BASE: i32 = 128;
+use crate::signals::SIGNAL_EXIT_BASE;
 
 /// If this process is PID 1, runs the program again as a child and returns the child's exit status. Returns
 /// `None` otherwise, or if the child cannot be spawned.

@@ -60,6 +60,21 @@ pub fn end_all_of(supervisor: &str) {
     end_all(|other, _| other == supervisor);
 }
 
+/// Returns the mark of the compilers and other tools that this process starts. They belong to no run, so that a
+/// build server may outlive this process.
+pub(crate) fn mark_of_tools() -> (&'static str, String) {
+    (VARIABLE, format!("{} tools", supervisor_of_tools()))
+}
+
+/// Kills the processes that have the [`mark_of_tools`].
+pub(crate) fn end_tools() {
+    end_all_of(&supervisor_of_tools());
+}
+
+fn supervisor_of_tools() -> String {
+    format!("tools:{}", identity(std::process::id()).unwrap_or_default())
+}
+
 /// Kills the orphans of runs in or below `folder` whose supervisors are dead. If there were any, returns a
 /// sentence for the user.
 pub fn end(folder: &Path) -> Option<String> {

@@ -15,6 +15,7 @@ use crate::errln;
 use crate::options::value::Value;
 use crate::output::terminal;
 use crate::parallel::{cores, in_parallel};
+use crate::signals;
 
 /// The builds of this command.
 #[derive(Debug, Default)]
@@ -48,6 +49,10 @@ impl Source {
 
     /// Builds the programs of `configurations`, unless this command has done so.
     pub fn build(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
+        signals::interruptible(|| self.build_all(configurations))
+    }
+
+    fn build_all(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
         let mut all =
             configurations.iter().map(|values| self.edits(values)).collect::<anyhow::Result<Vec<_>>>()?;
         // The source as it is written shows whether the edits arrive.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
@@ -39,11 +39,13 @@ pub(super) fn claim() -> anyhow::Result<PathBuf> {
     )?;
     // It keeps the cache out of backups, and out of a snapshot of a project that contains it.
     fs::write(cache.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
-    let _turn = lock(&cache)?;
+    let turn = lock(&cache)?;
     for number in 0.. {
         let folder = cache.canonicalize()?.join(format!("{}{number:03}", prefix_of_builds()));
         if remove_if_free(&folder) {
             let lock = lock(&folder)?;
+            // Cleaning up takes these two locks in the other order.
+            drop(turn);
             CLAIMED.lock().unwrap_or_else(PoisonError::into_inner).push((folder.clone(), lock));
             return Ok(folder);
         }
@@ -64,7 +66,17 @@ fn remove_if_free(folder: &Path) -> bool {
 
 /// Removes the builds of this process and of killed ones, and then what exceeds the cache's limits, oldest first.
 pub fn clean_up() {
-    let claimed = std::mem::take(&mut *CLAIMED.lock().unwrap_or_else(PoisonError::into_inner));
+    drop(clean_up_for_exit());
+}
+
+/// Like [`clean_up`], but returns a lock that keeps other threads from finishing theirs, and so from exiting first.
+pub(super) fn clean_up_for_exit() -> MutexGuard<'static, Vec<(PathBuf, fs::File)>> {
+    let mut claimed = CLAIMED.lock().unwrap_or_else(PoisonError::into_inner);
+    remove(std::mem::take(&mut *claimed));
+    claimed
+}
+
+fn remove(claimed: Vec<(PathBuf, fs::File)>) {
     let Some(cache) = location().filter(|_| !claimed.is_empty()) else { return };
     let _turn = lock(&cache);
     for (folder, _lock) in claimed {

@@ -7,12 +7,15 @@ mod script;
 
 use std::fmt::Debug;
 use std::fs;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
+use std::sync::mpsc;
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use rustix::process::{Pid, Signal, kill_process};
 
 pub(super) use self::cargo::Cargo;
 pub(super) use self::command::UserCommand;
@@ -23,6 +26,8 @@ use super::linux::Needs;
 use super::project::Project;
 use super::{Profile, cache};
 use crate::options::shell;
+use crate::process::orphans;
+use crate::signals;
 
 /// One way from source files to a program. A value describes one node.
 pub(super) trait Toolchain: Debug + Send + Sync {
@@ -93,7 +98,7 @@ impl Build<'_> {
 /// Runs a tool, and returns what it prints. An error has its messages, with the user's paths for those in `copy`.
 fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> {
     let tool = command.get_program().to_string_lossy().into_owned();
-    let output = match command.stdin(Stdio::null()).output() {
+    let output = match output_until_signal(command) {
         Err(error) if error.kind() == ErrorKind::NotFound => {
             bail!("{tool} is not on PATH; install it, or build the node elsewhere and give --bin")
         }
@@ -105,4 +110,35 @@ fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> 
         bail!("the build failed ({}), so nothing was measured:\n{}", output.status, text.trim_end());
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Like [`Command::output`], but ends the tool and its children once this process has caught a signal.
+fn output_until_signal(command: &mut Command) -> io::Result<Output> {
+    const POLL_INTERVAL: Duration = Duration::from_millis(50);
+    /// Ctrl-C in a terminal reaches the tool too, which then removes its temporary files.
+    const GRACE: Duration = Duration::from_secs(1);
+    if signals::has_arrived() {
+        return Err(ErrorKind::Interrupted.into());
+    }
+    command
+        .envs([orphans::mark_of_tools()])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    let child = command.spawn()?;
+    let process = Pid::from_child(&child);
+    let (sender, receiver) = mpsc::channel();
+    std::thread::spawn(move || sender.send(child.wait_with_output()));
+    let mut output = None;
+    while output.is_none() && !signals::has_arrived() {
+        output = receiver.recv_timeout(POLL_INTERVAL).ok();
+    }
+    if signals::has_arrived() {
+        if output.is_none() && receiver.recv_timeout(GRACE).is_err() {
+            let _ = kill_process(process, Signal::KILL);
+        }
+        // A child that went on would write to the copy again after its removal.
+        orphans::end_tools();
+    }
+    output.unwrap_or_else(|| Err(ErrorKind::Interrupted.into()))
 }
