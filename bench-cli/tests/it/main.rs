@@ -36,7 +36,10 @@ mod soak;
 #[cfg(simulated)]
 mod source;
 mod source_choice;
+#[cfg(simulated)]
+mod source_resume;
 mod source_rule;
+mod source_signals;
 mod statistical;
 mod sweep;
 mod test;

@@ -197,7 +197,7 @@ fn a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the
     fs::remove_dir_all(place.path("slower/answer")).unwrap();
     says(&place, "compare base slower --fail-on-regression", 4, "slower has not measured its own value");
 
-    fs::write(place.path("notes.json"), "2").unwrap();
+    fs::write(place.path("notes.md"), "2").unwrap();
     says(&place, &sweep("faster"), 0, "done already");
     fs::write(place.path("config.json"), "2").unwrap();
     says(&place, &sweep("faster"), 1, "has changed since its first run (config.json)");

@@ -265,6 +265,7 @@ impl DescriptionArgs {
                 has_command: build.command.is_some(),
                 is_resumed,
                 has_timeouts: self.batch_timeout.is_some(),
+                spec: self.spec.as_deref(),
             },
             mode,
         )

@@ -39,6 +39,8 @@ pub(super) struct Given<'a> {
     pub is_resumed: bool,
     /// Whether `--batch-timeout` is on the command line.
     pub has_timeouts: bool,
+    /// The file of `--spec`.
+    pub spec: Option<&'a Path>,
 }
 
 /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
@@ -68,6 +70,7 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     // The runs that find the batch timeout catch signals, after which this could not be told.
     signals::is_hup_ignored();
     let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
+    source.set_description(given.spec);
     let path = source.chosen().unwrap_or(&path).to_owned();
     let recipe = Recipe { path: &path, ..recipe };
     file.node.bin = Some(path.clone());

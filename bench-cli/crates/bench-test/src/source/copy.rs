@@ -43,11 +43,7 @@ impl Snapshot {
                     Entry::Folder => fs::create_dir_all(&own),
                     Entry::Borrowed => link(path, &own),
                     Entry::Link(target) => {
-                        if target.is_dir()
-                            && !target
-                                .ancestors()
-                                .any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)))
-                        {
+                        if target.is_dir() && !self.is_borrowed(target) {
                             fs::create_dir_all(within(copy, target))?;
                         }
                         link(&within(copy, target), &own)

@@ -12,10 +12,13 @@ pub(crate) mod cache;
 mod constant;
 mod copy;
 mod experiment;
+mod kinds;
 pub mod linux;
+mod other_files;
 mod project;
 mod provenance;
 mod references;
+mod rest;
 mod snapshot;
 mod tokens;
 pub(crate) mod toolchain;
@@ -26,13 +29,14 @@ mod vary;
 use std::collections::HashSet;
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Mutex, Once, OnceLock};
 
 use anyhow::Context as _;
 
 pub use self::cache::clean_up;
 use self::constant::Constant;
 pub use self::experiment::{Aim, Conditions, Effort, Found, Timer};
+use self::other_files::Survey;
 use self::project::Choice;
 use self::project::Project;
 pub use self::project::Purpose;
@@ -45,6 +49,7 @@ use crate::options::shell;
 use crate::options::template::{BATCH_TIMEOUT, EnvTemplate};
 use crate::options::usage::{SOURCE_VARIABLE, UsageError};
 use crate::options::value::Value;
+use crate::signals;
 
 /// The values of a configuration's parameters, by name.
 pub type Values = [(String, Value)];
@@ -100,6 +105,11 @@ pub struct Source {
     /// The folder of the builds, in the cache.
     folder: PathBuf,
     builds: Mutex<builds::Builds>,
+    /// The file that describes the sweep, which is no part of the node.
+    description: Option<PathBuf>,
+    /// Made on first use, since only sweeps need it.
+    survey: OnceLock<Survey>,
+    warning_of_newer_files: Once,
     is_quiet: bool,
 }
 
@@ -153,8 +163,9 @@ impl Source {
         profile: Profile,
         is_quiet: bool,
     ) -> anyhow::Result<Source> {
-        let folder = cache::claim()?;
-        let (project, choice) = Project::open(recipe, purpose)?;
+        signals::clean_up_before_exit(cache::clean_up_for_exit)?;
+        let folder = signals::interruptible(cache::claim)?;
+        let (project, choice) = signals::interruptible(|| Project::open(recipe, purpose))?;
         if let Some(Choice { path, has_rivals }) = choice.as_ref().filter(|_| !is_quiet) {
             let why = if *has_rivals { " (chosen by its name; --source names another)" } else { "" };
             errln!("node: {}{why}", path.display());
@@ -173,6 +184,9 @@ impl Source {
             command: recipe.command.map(str::to_owned),
             varied: Vec::new(),
             builds: Mutex::default(),
+            description: None,
+            survey: OnceLock::new(),
+            warning_of_newer_files: Once::new(),
             project,
             profile,
             files,

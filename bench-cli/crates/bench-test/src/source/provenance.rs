@@ -3,16 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
 use super::cache::digest;
 use super::constant::Constant;
+use super::other_files::{OtherFiles, Survey, modified};
 use super::references::is_build_file;
 use super::tokens::Language;
 use super::tree::parent;
 use super::{Edit, Source, relative};
+use crate::errln;
 use crate::options::value::Value;
 
 /// A digest of each file that the node is made of, by its path from the source's folder. The varied constants are left
@@ -22,20 +24,69 @@ pub struct Provenance {
     /// False in folders of releases that stored only the files which their scan had found.
     #[serde(default)]
     is_whole: bool,
+    /// The code, the files that it names, its build files and the build command.
     files: BTreeMap<String, String>,
+    /// The rest of the node's copy. `None` in folders of releases that did not store it.
+    others: Option<OtherFiles>,
 }
 
 impl Provenance {
     pub fn digest(&self) -> String {
-        digest(self.files.values())
+        let others = self.others.iter().flat_map(|others| others.inputs.iter().chain(&others.derived));
+        digest(self.files.values().chain(others.flat_map(|(name, digest)| [name, digest])))
     }
 
-    /// Lists the files that are new, gone or changed `now`.
+    /// Returns whether every file of the node's copy is covered.
+    pub fn is_complete(&self) -> bool {
+        self.others.is_some()
+    }
+
+    /// Goes on ignoring what an `earlier` command has ignored, such as the file that took its output.
+    pub fn keep_ignoring(&mut self, earlier: &Provenance) {
+        if let (Some(others), Some(earlier)) = (&mut self.others, &earlier.others) {
+            others.ignored.extend(earlier.ignored.iter().cloned());
+        }
+    }
+
+    /// Lists the files that are changed `now`, and then says which are new or gone.
     pub fn differences(&self, now: &Provenance) -> Vec<String> {
+        let names: BTreeSet<&String> = self.names().chain(now.names()).collect();
+        let mut changed = Vec::new();
+        let mut new_or_gone = Vec::new();
+        for name in names.into_iter().filter(|name| !self.ignores(name) && !now.ignores(name)) {
+            match (self.digest_of(name), now.digest_of(name)) {
+                (Some(before), Some(after)) if before != after => changed.push(name.clone()),
+                _ if self.is_derived(name) || now.is_derived(name) => {}
+                (Some(_), None) => new_or_gone.push(format!("{name} is gone")),
+                (None, Some(_)) if self.would_have(name, now) => new_or_gone.push(format!("{name} is new")),
+                _ => {}
+            }
+        }
+        [changed, new_or_gone].concat()
+    }
+
+    fn names(&self) -> impl Iterator<Item = &String> {
+        let others = self.others.iter().flat_map(|others| others.inputs.keys().chain(others.derived.keys()));
+        self.files.keys().chain(others)
+    }
+
+    fn digest_of(&self, name: &str) -> Option<&String> {
+        let others = self.others.as_ref();
+        self.files.get(name).or_else(|| others?.inputs.get(name)).or_else(|| others?.derived.get(name))
+    }
+
+    fn ignores(&self, name: &str) -> bool {
+        self.others.as_ref().is_some_and(|others| others.ignored.contains(name))
+    }
+
+    fn is_derived(&self, name: &str) -> bool {
+        self.others.as_ref().is_some_and(|others| others.derived.contains_key(name))
+    }
+
+    /// Returns whether the release that stored this would have covered a file that is there `now`.
+    fn would_have(&self, name: &str, now: &Provenance) -> bool {
         // Only Go compiles a new file that no other mentions.
-        let new = now.files.keys().filter(|file| self.is_whole || file.ends_with(".go"));
-        let files: BTreeSet<&String> = self.files.keys().chain(new).collect();
-        files.into_iter().filter(|file| self.files.get(*file) != now.files.get(*file)).cloned().collect()
+        self.is_complete() || now.files.contains_key(name) && (self.is_whole || name.ends_with(".go"))
     }
 }
 
@@ -44,8 +95,34 @@ fn blank(constant: &Constant) -> Edit {
 }
 
 impl Source {
-    /// Covers all code in the snapshot, the files that the node names, its build files and the build command.
+    /// Leaves the `file` that describes the sweep out of the provenance, so that the sweep can be extended in it.
+    pub fn set_description(&mut self, file: Option<&Path>) {
+        self.description = file.map(Path::to_owned);
+    }
+
+    /// Covers every file of the node's copy, except those of a [harmless kind](super::kinds).
     pub fn provenance(&self) -> Provenance {
+        let files = self.named_files();
+        let survey =
+            self.survey.get_or_init(|| Survey::new(&self.project, &files, self.description.as_deref()));
+        Provenance { is_whole: true, files, others: Some(survey.files.clone()) }
+    }
+
+    /// Lists the files that were modified after `time`, among those that earlier releases did not cover.
+    pub fn other_files_newer_than(&self, time: SystemTime) -> Vec<String> {
+        let others = self.provenance().others.unwrap_or_default();
+        let names = others.inputs.into_keys().chain(others.derived.into_keys());
+        names.filter(|name| modified(&self.project.folder.join(name)) > Some(time)).collect()
+    }
+
+    /// Prints a warning about [such files](Source::other_files_newer_than), but only once.
+    pub fn warn_of_newer_files(&self, warning: &str) {
+        self.warning_of_newer_files.call_once(|| errln!("warning: {warning}"));
+    }
+
+    /// Returns the digests of the code, the files that it names, its build files and the build command. Stored
+    /// sweeps rely on exactly this selection.
+    fn named_files(&self) -> BTreeMap<String, String> {
         // A patch may change the unit too, as from `from_secs` to `from_millis`.
         let neutral = |constant: &Constant| {
             let edits =
@@ -74,23 +151,21 @@ impl Source {
         let others = snapshot
             .entries
             .keys()
-            .filter(|file| is_input(file))
+            .filter(|file| !snapshot.unnamed.contains(*file) && is_input(file))
             .filter(|file| !file.canonicalize().is_ok_and(|own| code.contains(&own)));
         let others = others.filter_map(|file| Some((file, digest([snapshot.bytes(file)?]))));
         let all = others.chain(self.contents(&edits).map(|(file, bytes)| (&file.path, digest([bytes]))));
         let files =
             all.map(|(file, digest)| (relative(file, &self.project.folder).display().to_string(), digest));
-        Provenance {
-            is_whole: true,
-            files: files
-                .chain(self.command.iter().map(|command| ("--build".to_owned(), digest([command]))))
-                .collect(),
-        }
+        files.chain(self.command.iter().map(|command| ("--build".to_owned(), digest([command])))).collect()
     }
 
     /// Returns whether this is the source of a sweep that has `stored` this digest, in whichever release.
     pub fn has_digest(&self, stored: &str) -> bool {
-        self.provenance().digest() == stored || self.released_digest().is_ok_and(|digest| digest == stored)
+        let now = self.provenance();
+        now.digest() == stored
+            || digest(now.files.values()) == stored
+            || self.released_digest().is_ok_and(|digest| digest == stored)
     }
 
     /// Returns the digest of sweeps without a provenance, which covers all source files near the node.

@@ -1,6 +1,6 @@
 //! What a node is made of, read once when the command begins. Builds, digests and patches all come from it.
 //!
-//! A snapshot has the files that the toolchain lists, and whatever these name. Nothing else is read.
+//! A snapshot has the files that the toolchain lists, whatever these name, and the [rest](super::rest) of their folders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
@@ -17,7 +17,7 @@ use crate::listing;
 use crate::options::usage::UsageError;
 
 /// A larger file in a folder is taken only if something names it.
-const MAX_FILE_BYTES: u64 = 16 << 20;
+pub(super) const MAX_FILE_BYTES: u64 = 16 << 20;
 const MAX_BYTES: usize = 1 << 30;
 
 #[derive(Debug)]
@@ -42,6 +42,10 @@ pub(super) struct Snapshot {
     pub roots: BTreeSet<PathBuf>,
     /// What a folder has, but its copy lacks.
     pub left_out: BTreeSet<PathBuf>,
+    /// The entries that are here only because they lie near the others.
+    pub unnamed: BTreeSet<PathBuf>,
+    /// The files and folders that the node would read from the user's folder, although an edit may matter.
+    pub live: BTreeSet<PathBuf>,
     size: usize,
 }
 
@@ -73,9 +77,10 @@ impl Snapshot {
                 .for_each(|link| drop(self.add_link(link)));
         }
         let path = folder.join(name);
-        let is_borrowed =
-            || folder.ancestors().any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)));
-        let Some(metadata) = path.symlink_metadata().ok().filter(|_| !is_borrowed()) else { return Ok(()) };
+        if self.is_borrowed(&folder) {
+            return Ok(());
+        }
+        let Ok(metadata) = path.symlink_metadata() else { return Ok(()) };
         if metadata.is_symlink() && name != "node_modules" {
             return self.add_link(&path).map_or(Ok(()), |target| self.add(&target));
         }
@@ -103,8 +108,13 @@ impl Snapshot {
         Ok(())
     }
 
+    /// Returns whether a copy has `path` through a link to the user's folder. Nothing may be written there.
+    pub fn is_borrowed(&self, path: &Path) -> bool {
+        path.ancestors().any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)))
+    }
+
     /// Adds a link alone, and returns its target.
-    fn add_link(&mut self, link: &Path) -> Option<PathBuf> {
+    pub fn add_link(&mut self, link: &Path) -> Option<PathBuf> {
         let (target, link) =
             (link.canonicalize().ok()?, parent(link).canonicalize().ok()?.join(link.file_name()?));
         self.entries.insert(link.clone(), Entry::Link(target.clone()));
@@ -133,7 +143,7 @@ impl Snapshot {
     pub fn add_content(&mut self, folder: &Path) -> anyhow::Result<()> {
         self.entries.insert(folder.to_owned(), Entry::Folder);
         for path in listing::paths(folder) {
-            if is_link_of_tool(&path, &self.roots) {
+            if tree::is_link_of_tool(&path, &self.roots) {
                 self.entries.insert(path, Entry::Borrowed);
             } else if path.is_symlink() && !path.ends_with("node_modules") {
                 // A link can lead anywhere. Unless something names it, only the code behind it is taken.
@@ -208,39 +218,8 @@ impl Snapshot {
         let mut between = path.ancestors().skip(1).take_while(|above| !file.starts_with(above));
         between.any(|above| tree::is_generated(above) || self.left_out.contains(above))
     }
-
-    /// Borrows whatever else lies on the way from `root` to the snapshot's files, for a node that computes a file's name.
-    pub fn borrow_rest(&mut self, root: &Path) {
-        let folders: BTreeSet<PathBuf> =
-            self.entries.keys().flat_map(|path| path.ancestors().skip(1)).map(Path::to_owned).collect();
-        let is_open = |folder: &&PathBuf| {
-            folder.starts_with(root) && !tree::is_shared(folder) && !folder.ends_with("node_modules")
-        };
-        for path in folders.iter().filter(is_open).flat_map(|folder| listing::paths(folder)) {
-            let is_output = tree::is_generated(&path) && !path.join("pyvenv.cfg").exists();
-            if path.is_symlink()
-                && path
-                    .canonicalize()
-                    .is_ok_and(|target| folders.contains(&target) || self.entries.contains_key(&target))
-            {
-                self.add_link(&path);
-            } else if !folders.contains(&path) && !is_output {
-                self.entries.entry(path).or_insert(Entry::Borrowed);
-            }
-        }
-    }
 }
 
 fn is_code(file: &Path) -> bool {
     Language::from_path(file).is_some() || is_build_file(file)
-}
-
-/// Nix, Bazel and others link their stores into a project, which may hold a whole copy of it.
-fn is_link_of_tool(path: &Path, roots: &BTreeSet<PathBuf>) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let below_root = |above: &&Path| !roots.iter().any(|root| root.starts_with(above));
-    let is_in_hidden_folder = path.ancestors().take_while(below_root).any(tree::is_hidden);
-    path.is_symlink()
-        && path.is_dir()
-        && (is_in_hidden_folder || name == "result" || name.starts_with("bazel-"))
 }

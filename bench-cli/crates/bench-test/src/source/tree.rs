@@ -1,5 +1,6 @@
 //! Lists the user's folders.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -67,6 +68,16 @@ pub(super) fn stem(path: &Path) -> String {
 
 pub(super) fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".") && name != ".cargo")
+}
+
+/// Nix, Bazel and others link their stores into a project, which may hold a whole copy of it.
+pub(super) fn is_link_of_tool(path: &Path, roots: &BTreeSet<PathBuf>) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let below_root = |above: &&Path| !roots.iter().any(|root| root.starts_with(above));
+    let is_in_hidden_folder = path.ancestors().take_while(below_root).any(is_hidden);
+    path.is_symlink()
+        && path.is_dir()
+        && (is_in_hidden_folder || name == "result" || name.starts_with("bazel-"))
 }
 
 /// Returns whether `folder` holds what tools have written: builds, environments, runs or sweeps.

@@ -4,6 +4,7 @@
 use std::fs;
 use std::hash::Hasher as _;
 use std::path::Path;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, bail};
 use bench_test::source::Provenance;
@@ -11,8 +12,12 @@ use bench_test::source::Source;
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
-use super::folder::{ORIGIN_FILE, StoredSweep, read_toml, replace_file};
+use super::folder::{
+    CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml, replace_file,
+};
+use crate::record::csv_file;
 use crate::spec::Node;
+use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 
 /// The build and shard that produced a folder's runs.
@@ -90,10 +95,32 @@ impl Origin {
 
     /// Returns whether the runs in `folder`, whose origin this is, have measured `source`.
     pub(crate) fn is_of(&self, source: &Source, folder: &Path) -> bool {
-        match read_toml::<Provenance>(&folder.join(super::folder::SOURCE_FILE)) {
-            Ok(Some(stored)) => stored.differences(&source.provenance()).is_empty(),
-            _ => self.node.as_ref().is_some_and(|digest| source.has_digest(digest)),
+        let is_same = match stored_provenance(folder) {
+            Some(stored) => stored.differences(&source.provenance()).is_empty(),
+            None => self.node.as_ref().is_some_and(|digest| source.has_digest(digest)),
+        };
+        let unchecked = if is_same { self.unchecked_files(source, folder) } else { Vec::new() };
+        if !unchecked.is_empty() {
+            source.warn_of_newer_files(&format!(
+                "the runs in {} are older than {}, and an earlier bench-cli stored no digest to compare with. If the \
+                 node reads such a file, measure it again, with another --out or with --force",
+                folder.display(),
+                first_names(&unchecked, 3)
+            ));
         }
+        is_same
+    }
+
+    /// Lists the files of `source` that are newer than the runs in `folder`, and have no digest there.
+    fn unchecked_files(&self, source: &Source, folder: &Path) -> Vec<String> {
+        let is_covered = match stored_provenance(folder) {
+            Some(stored) => stored.is_complete(),
+            None => self.node == Some(source.provenance().digest()),
+        };
+        if is_covered {
+            return Vec::new();
+        }
+        began_by(folder).map_or_else(Vec::new, |time| source.other_files_newer_than(time))
     }
 
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
@@ -126,6 +153,40 @@ impl Origin {
         }
         Ok(())
     }
+}
+
+/// Reads the `source.toml` of `folder`. A merged sweep has that of its shards.
+pub(super) fn stored_provenance(folder: &Path) -> Option<Provenance> {
+    let read = |folder: &Path| read_toml(&folder.join(SOURCE_FILE)).ok().flatten();
+    read(folder).or_else(|| {
+        let node = Origin::read(folder).ok()??.node;
+        let mut shards = files_in(&folder.join(SHARDS_FOLDER));
+        shards.retain(|shard| Origin::read(shard).ok().flatten().is_some_and(|origin| origin.node == node));
+        shards.iter().find_map(|shard| read(shard))
+    })
+}
+
+/// Writes the `source.toml` of `folder`. Files that its runs may never have seen are not recorded as measured.
+pub(super) fn store_provenance(source: &Source, folder: &Path, has_runs: bool) -> anyhow::Result<()> {
+    let mut now = source.provenance();
+    if has_runs {
+        if Origin::read(folder)?.is_some_and(|origin| !origin.unchecked_files(source, folder).is_empty()) {
+            return Ok(());
+        }
+        now.keep_ignoring(&stored_provenance(folder).unwrap_or_default());
+    }
+    replace_file(&folder.join(SOURCE_FILE), &toml::to_string(&now)?)
+}
+
+/// Returns a time by which the first run in `folder` had begun.
+fn began_by(folder: &Path) -> Option<SystemTime> {
+    let records = csv_file::read(&folder.join(CSV_FILE)).map(|rows| rows.records).unwrap_or_default();
+    // Start times are rounded down to seconds. The time of a file is exact, but a copy may not keep it.
+    let started = records.iter().filter_map(|record| record.measured.started_at).min();
+    let started =
+        started.and_then(|time| SystemTime::try_from(time).ok()).map(|time| time + Duration::from_secs(1));
+    let written = folder.join(ORIGIN_FILE).metadata().and_then(|file| file.modified()).ok();
+    started.into_iter().chain(written).min()
 }
 
 /// Returns whether two sweeps in different folders are known to have measured the same build of the user's node, with

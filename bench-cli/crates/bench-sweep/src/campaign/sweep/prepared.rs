@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use bench_test::process::orphans;
-use bench_test::source::{Provenance, Source};
+use bench_test::source::Source;
 
-use super::folder::{IGNORE_FILE, SOURCE_FILE};
-use super::origin::Origin;
+use super::folder::IGNORE_FILE;
+use super::origin::{Origin, store_provenance, stored_provenance};
 use super::resume::Remaining;
 use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
@@ -231,7 +231,7 @@ impl Prepared {
         let build = Build { start_date: Some(options.start_date()), ..build.unwrap_or_default() };
         folder::write_spec(directory, &work.spec, &build, is_whole)?;
         if let Some(source) = options.kept_node.source() {
-            folder::replace_file(&directory.join(SOURCE_FILE), &toml::to_string(&source.provenance())?)?;
+            store_provenance(source, directory, !records.is_empty())?;
         }
         if spec.backend().spawns_process() && !directory.join(IGNORE_FILE).exists() {
             // The sweep does not need it, so a full disk is no error here.
@@ -260,14 +260,13 @@ impl Prepared {
 fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -> anyhow::Result<Origin> {
     let now = source.provenance();
     let own = Origin::read(&options.directory).ok().flatten().filter(|_| !records.is_empty());
-    let stored: Option<Provenance> = folder::read_toml(&options.directory.join(SOURCE_FILE)).ok().flatten();
-    let changed = stored.as_ref().map(|stored| stored.differences(&now));
+    let changed = stored_provenance(&options.directory).map(|stored| stored.differences(&now));
     if let Some(own) = own {
         let names = changed.as_ref().map(|files| format!(" ({})", first_names(files, 3))).unwrap_or_default();
         ensure!(
             own.is_of(source, &options.directory),
-            "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nGive another \
-             --out or --name to keep what is there, or --force to start over"
+            "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nUndo the \
+             change to resume. Give another --out or --name to keep what is there, or --force to start over"
         );
         return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
     }

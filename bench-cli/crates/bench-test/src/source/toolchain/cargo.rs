@@ -218,7 +218,7 @@ impl Cargo {
         let scripts =
             targets().filter(|target| target.is(&["custom-build"])).map(|target| target.src_path.clone());
         snapshot.add_named(code.iter().cloned().chain(scripts).collect())?;
-        snapshot.roots.clone().iter().for_each(|root| snapshot.borrow_rest(root));
+        snapshot.add_rest(parent(&self.manifest));
         Ok(snapshot)
     }
 }

@@ -13,6 +13,7 @@ use super::{Build, Toolchain, output};
 use crate::options::usage::UsageError;
 use crate::source::cache::within;
 use crate::source::copy::Times;
+use crate::source::kinds::is_script;
 use crate::source::linux::Needs;
 use crate::source::project::Project;
 use crate::source::snapshot::Snapshot;
@@ -112,10 +113,6 @@ impl UserCommand {
         };
         format!("--build ran in a copy of {}{without}. {remedy}.", self.root.display())
     }
-}
-
-fn is_script(program: &Path) -> bool {
-    crate::program::head(program).is_some_and(|head| head.starts_with(b"#!"))
 }
 
 impl Toolchain for UserCommand {

@@ -81,6 +81,9 @@ impl Go {
             .collect();
         let (inputs, mut snapshot) = (listed.values().cloned().collect::<BTreeSet<_>>(), Snapshot::default());
         inputs.iter().try_for_each(|file| snapshot.add(file))?;
+        // The program knows the paths of the user's files, and not those of the overlay.
+        let named = inputs.iter().flat_map(|file| snapshot.named_by(file));
+        snapshot.live = named.filter(|path| path.is_file() && !inputs.contains(path)).collect();
         let has_linker_flags =
             output(go(folder, scratch.path())?.args(["env", "GOFLAGS"]), None)?.contains("ldflags");
         Ok(Project {

@@ -1,4 +1,4 @@
-//! A script runs from a copy of all modules that it can reach, and of what they name. The rest of its folders is linked.
+//! A script runs from a copy of all modules that it can reach, of what they name, and of the rest of its folders.
 
 mod imports;
 mod installed;
@@ -105,9 +105,10 @@ impl Script {
             snapshot.add(&beside)?;
         }
         snapshot.add_named(code.clone())?;
-        for own in folders.into_iter().chain([&*root]) {
-            snapshot.borrow_rest(own);
-            snapshot.roots.insert(own.to_owned());
+        snapshot.roots.extend(folders.into_iter().chain([&*root]).map(Path::to_owned));
+        snapshot.add_rest(&folder);
+        if tree::is_shared(&folder) {
+            snapshot.add_namesakes(script);
         }
         let is_main = ["main", "__main__", "__init__", "index"].contains(&&*stem(script));
         let name = stem(if is_main { &folder } else { script });
