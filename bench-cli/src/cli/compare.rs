@@ -16,6 +16,7 @@ use bench_report::tables::comparison::{Comparison, Shown};
 use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
+use bench_sweep::analysis::conclude;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Conclusions, FitRange, MetricDef};
 use bench_sweep::analysis::{Series, View, Warning, names};
@@ -246,7 +247,16 @@ pub(super) fn report(
     let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
     let mut failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
-    failed.extend(labels.iter().zip(runs).flat_map(|(label, runs)| failures::beside_rows(label, runs)));
+    for ((label, runs), sweep) in labels.iter().zip(runs).zip(stored) {
+        failed.extend(failures::in_short(label, &sweep.csv.with_file_name(""), runs));
+        // The overview has named a sweep whose grid is unfinished.
+        if runs.gaps.grid.is_none() {
+            failed.extend(bench_report::sentences::unfinished::sentence(
+                label,
+                &conclude(runs, View::new(&limits)),
+            ));
+        }
+    }
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
     let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };

@@ -1,12 +1,13 @@
 //! `bench-cli confirm`: reruns the configurations that a sweep recommends, and checks its predictions.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use bench_report::formats::markdown;
 use bench_report::sentences;
 use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
 use bench_sweep::analysis::SweepRuns;
+use bench_sweep::analysis::runs::FailureKind;
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::confirm;
@@ -14,13 +15,14 @@ use bench_sweep::campaign::sweep::{CSV_FILE, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_test::options::usage::random_seed;
 use bench_test::output::wrap;
-use bench_test::{out, outln};
+use bench_test::{errln, out, outln};
 use clap::Args;
 
 use super::flags::description::{ensure_same_working_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
+use super::gate::UNDECIDED;
 use super::output;
 use super::output::answer;
 use super::output::artifacts::CONFIRMATION;
@@ -40,7 +42,7 @@ use super::sweep::{read, undecided_status};
 For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.
 
 Exit status: 0 if every run of the recommended configurations stays below its limits; 1 if one does not or nothing is \
-recommended; 2 if the flags are wrong; 4 if a run was killed undecided; 130 if it was interrupted.")]
+recommended; 2 if the flags are wrong; 4 if a run was killed undecided, or failed but not when repeated; 130 if it was interrupted.")]
 pub struct ConfirmArgs {
     /// The folder of the sweep that recommends, or its CSV
     #[arg(value_name = "SWEEP")]
@@ -74,7 +76,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let conclusions = conclude(&runs, View::new(&limits));
     let recommended = confirm::chosen(&recorded, &conclusions)?;
     let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();
-    let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name("confirm"));
+    let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name(confirm::CONFIRM_FOLDER));
     let itself = "the sweep that recommends, which cannot confirm itself";
     ensure_separate_folder(&recorded.csv, &directory, itself)?;
     if !args.force && directory.join(CSV_FILE).exists() {
@@ -92,6 +94,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let build = folder::build_in(&folder);
     let records =
         measure_derived(&spec, build, chosen, Some(&directory), args.force, &args.runs, &args.engine)?;
+    if let Err(error) = confirm::keep_failures(&recorded, &directory) {
+        errln!("warning: {} will not know of these runs: {error:#}", recorded.csv.display());
+    }
     let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
 
     let series = Series::group(&records);
@@ -106,20 +111,31 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     for warning in &warnings {
         out!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
     }
+    let fresh = SweepRuns::read_folder(&directory, Some(&spec), &records);
+    let failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
     let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
-        [(CONFIRMATION, markdown::confirmation::markdown(&confirmations, &warnings, &command))],
+        [(CONFIRMATION, markdown::confirmation::with_failures(&confirmations, &warnings, &failed, &command))],
     )?;
     outln!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
     let undecided = records.iter().filter(|record| record.is_undecided()).count();
     if undecided > 0 && records.iter().all(|record| record.is_ok() || record.is_undecided()) {
         return Ok(undecided_status(undecided));
     }
-    let all = confirmations.iter().all(Confirmation::is_confirmed);
-    if all {
-        answer::print(&sentences::answer::all(&conclusions), &conclusions, &folder);
+    let stored_limits = &LimitArgs::default().for_runs(&recorded.records, recorded.spec.as_ref());
+    output::print_failures(&conclude(&fresh, View::new(&limits)), &directory, args.runs.extent());
+    if !confirmations.iter().all(Confirmation::is_confirmed) {
+        // The sweep's patch may be that of a value which has just failed.
+        answer::write_patches(&conclude(&SweepRuns::read(&recorded), View::new(stored_limits)), &folder)?;
+        outln!("{}", confirmation::verdict(&confirmations));
+        return Ok(ExitCode::FAILURE);
     }
+    if fresh.failures().iter().any(|failure| failure.kind == FailureKind::Flaky) {
+        outln!("undecided: a run failed, but not when repeated");
+        return Ok(ExitCode::from(UNDECIDED));
+    }
+    answer::print(&sentences::answer::all(&conclusions), &conclusions, &folder);
     outln!("{}", confirmation::verdict(&confirmations));
-    Ok(if all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(ExitCode::SUCCESS)
 }

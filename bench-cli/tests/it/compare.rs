@@ -176,7 +176,8 @@ fn a_configuration_that_newly_fails_is_a_regression() {
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(3), "{said}");
     assert!(said.starts_with("FAILED, since hub at 400 ms failed in 1 of 2 runs, and in 0 of 2"), "{said}");
-    assert!(said.ends_with("\nfailed runs in after.csv: 1 of 2 of hub at 400 ms\n"), "{said}");
+    assert!(said.contains("\nfailed runs in after.csv: 1 of 2 of hub at 400 ms\n"), "{said}");
+    assert!(said.ends_with("did not pass and is left out of medians and fits: invalid\n"), "{said}");
     // With one ok run left, the baseline shows no noise.
     assert_eq!(compare("after.csv before").status.code(), Some(4));
 }

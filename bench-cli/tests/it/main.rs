@@ -21,6 +21,7 @@ mod compare;
 mod confirm;
 mod docs;
 mod doctor;
+mod every_failure;
 mod gate;
 mod import;
 mod library;

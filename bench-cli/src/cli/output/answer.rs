@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use bench_report::sentences::answer::{Line, resume_command};
 use bench_report::sentences::forecast::repeat_command;
+use bench_report::sentences::unfinished::confirm_command;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer;
 use bench_test::options::shell;
@@ -47,6 +48,7 @@ pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path
             Line::Prose(text) => out!("{}", wrap::wrapped(text, width())),
             Line::Command(command) => outln!("    {}", invocation::as_typed(command, None)),
             Line::Patch(name) => outln!("    {}", apply_command(name, conclusions, folder)),
+            Line::Confirm => outln!("    {}", invocation::as_typed(&confirm_command(folder), None)),
             Line::Repeat(flags) => {
                 let (folder, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
                 let command = repeat_command(Path::new(&folder), flags);

@@ -118,6 +118,9 @@ impl LocalSweep {
                 options: &self.options,
             };
             question.store_patches()?;
+            if matches!(end, End::Interrupted) && question.needs_runs() {
+                question.note_progress(false)?;
+            }
             if matches!(end, End::Finished) && question.needs_runs() {
                 return self.answer(args, question, reports);
             }

@@ -11,6 +11,7 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count, were};
+use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{
@@ -143,10 +144,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let ended = measure(spec, Runs::UnlessFutile, options, &mut screen, commands)?;
     if sweep.report(args, &ended, &screen)? {
-        errln!(
-            "interrupted: the listed values and their report are complete; to resume the search:\n  {}",
-            commands.resume
-        );
+        errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
     let resume = match ended.end {
@@ -195,7 +193,7 @@ fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: O
     let status = gate::ungated_status(&stored, &runs);
     if status == ExitCode::SUCCESS
         && args.shard.is_none()
-        && runs.with_batcher.is_none()
+        && runs.of_design(Design::BATCHER).is_none()
         && let Some(spec) = &stored.spec
         && let Some(condition) = unmet(&conclude(&runs, View::new(&spec.limits)))
     {

@@ -8,15 +8,13 @@ use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::shell;
 
-use super::failures::has_lost_values;
 use super::forecast;
-use super::next_steps::limit_flags;
 use super::no_answer::{no_answer, obstacle};
-use bench_sweep::analysis::conclusions::{MissingCheck, Objection, Rejection};
+use super::unfinished;
+use bench_sweep::analysis::conclusions::{Objection, Rejection};
 use bench_sweep::analysis::passing::Judgement;
-use bench_sweep::analysis::runs::FailureKind;
+use bench_sweep::analysis::runs::{FailureKind, Searcher};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
 use bench_sweep::spec::names::distinct;
 use bench_test::options::usage::PROGRAM;
 use std::path::Path;
@@ -33,6 +31,8 @@ pub enum Line {
     Patch(String),
     /// The command that resumes the sweep with these flags. It also depends on where the reader stands.
     Resume(Vec<String>),
+    /// The command that resumes `confirm`.
+    Confirm,
     /// The command that repeats the sweep in a new folder, with these flags.
     Repeat(Vec<String>),
 }
@@ -46,6 +46,7 @@ impl Line {
             Line::Prose(text) | Line::Command(text) => text.clone(),
             Line::Patch(name) => format!("git apply {}", shell::path(&folder.join(name))),
             Line::Resume(flags) => resume_command(conclusions, folder, flags),
+            Line::Confirm => unfinished::confirm_command(folder),
             Line::Repeat(flags) => forecast::repeat_command(folder, flags),
         }
     }
@@ -53,7 +54,9 @@ impl Line {
 
 /// Returns the command that resumes the sweep in `folder`.
 pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> String {
-    let command = if conclusions.runs().tuned.is_some() { "tune" } else { "sweep" };
+    let runs = conclusions.runs();
+    let command =
+        if runs.tuned.is_some() || runs.gaps.search == Some(Searcher::Tune) { "tune" } else { "sweep" };
     let folder = shell::path(folder);
     format!("{PROGRAM} {command} --spec {folder} --out {folder} {}", shell::join(flags)).trim_end().to_owned()
 }
@@ -63,6 +66,7 @@ pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[Str
 pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = decided(conclusions);
     lines.extend(outlook_lines(conclusions));
+    lines.extend(unfinished::lines(conclusions));
     lines.extend(disclaimers(conclusions).map(Line::Prose));
     lines
 }
@@ -140,9 +144,6 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
     if let Some(partitioned) = recommended.partitioned.as_ref().filter(|run| !run.record.is_ok()) {
         lines.extend(failure_with_partitions(partitioned));
     }
-    if !recommended.missing.is_empty() {
-        lines.extend(missing_checks(&recommended.missing, conclusions));
-    }
     lines
 }
 
@@ -176,15 +177,22 @@ fn failures_of_search(
     let failed: Vec<&RunRecord> = conclusions
         .failures()
         .iter()
-        .filter(|failure| failure.kind == FailureKind::Explored)
+        .filter(|failure| {
+            failure.kind == FailureKind::Explored && failure.attempt.design == conclusions.runs().design
+        })
         .map(|failure| failure.attempt.record)
         .filter(|record| *record.settings() == recommended.run().settings)
         .filter(|record| {
             decision.candidates().iter().any(|other| other.run().values() == record.run.values())
         })
         .collect();
+    failures_at(&failed)
+}
+
+/// Says at which values the node fails, if any run has `failed`.
+pub(super) fn failures_at(failed: &[&RunRecord]) -> Option<String> {
     let places = distinct(failed.iter().map(|record| values(&record.run)));
-    let what = if failed.iter().any(|record| has_lost_values(record)) { "loses values" } else { "fails" };
+    let what = if failed.iter().any(|record| record.has_lost_values()) { "loses values" } else { "fails" };
     (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
 }
 
@@ -192,7 +200,7 @@ fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>) ->
     let reason = record.measured.reason.trim_end_matches('.');
     let what = if !record.is_result() {
         format!("The run with partitions has no result ({reason})")
-    } else if has_lost_values(record) {
+    } else if record.has_lost_values() {
         "But with partitions it loses values, which 3c and the later challenges forbid".to_owned()
     } else {
         format!("But with partitions it fails ({}: {reason})", record.measured.status)
@@ -201,19 +209,6 @@ fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>) ->
         Some(command) => vec![Line::Prose(format!("{what}. To see it:")), Line::Command(command.clone())],
         None => vec![Line::Prose(format!("{what}."))],
     }
-}
-
-fn missing_checks(missing: &[MissingCheck], conclusions: &Conclusions<'_>) -> [Line; 2] {
-    let names = missing.iter().map(|check| match check {
-        MissingCheck::AsWritten => "the runs of the source as it is written",
-        MissingCheck::Search => "the search with its fresh runs",
-        MissingCheck::Partitions => "the run with partitions",
-    });
-    let names = names.collect::<Vec<_>>().join(", ");
-    let flags = Limits::flags(conclusions.limits());
-    let is_stored = conclusions.runs().spec.as_ref().is_some_and(|spec| Limits::flags(&spec.limits) == flags);
-    let flags = if is_stored { Vec::new() } else { limit_flags(conclusions.limits()) };
-    [Line::Prose(format!("This answer is unfinished. Missing: {names}. To resume:")), Line::Resume(flags)]
 }
 
 /// Says which configuration to use, what it saves, and how its latencies stand to their limits.
@@ -231,7 +226,8 @@ fn choice(
     let Some(cost) = messages(best) else {
         return format!("{name} passes{latencies}; messages were not measured");
     };
-    let figures = format!("{cost}{}{latencies}{}", saving(recommended), fault_as_written(recommended));
+    let figures =
+        format!("{cost}{}{latencies}{}", saving(recommended), fault_as_written(recommended, conclusions));
     let verb = if recommended.is_as_written { "keep your" } else { "use" };
     let values = values(recommended.run());
     let has_batcher = recommended.run().has_batcher();
@@ -266,18 +262,19 @@ fn saving(recommended: &Recommendation<'_>) -> String {
 }
 
 /// Says what is wrong with the source as it is written, as a clause that begins with a semicolon.
-fn fault_as_written(recommended: &Recommendation<'_>) -> String {
+fn fault_as_written(recommended: &Recommendation<'_>, conclusions: &Conclusions<'_>) -> String {
     let Some(written) = &recommended.instead_of else {
-        let is_unknown =
-            recommended.patch.is_some() && !recommended.missing.contains(&MissingCheck::AsWritten);
+        let is_unknown = recommended.patch.is_some() && !conclusions.runs().lacks_as_written();
         return if is_unknown { "; the source as it is written was not measured" } else { "" }.to_owned();
     };
     let fault = match written.judgement {
         Judgement::Passed | Judgement::WithinSoFar => return String::new(),
         Judgement::NoEvidence => "has no usable run",
         Judgement::Mixed | Judgement::Missed => "misses the limits",
-        Judgement::Failed if written.runs.iter().any(|run| has_lost_values(run)) => "loses values",
-        Judgement::Failed => "fails",
+        Judgement::Failed | Judgement::Flaky if written.failure.is_some_and(RunRecord::has_lost_values) => {
+            "loses values"
+        }
+        Judgement::Failed | Judgement::Flaky => "fails",
     };
     format!("; your {} {fault}", values(written.run()))
 }

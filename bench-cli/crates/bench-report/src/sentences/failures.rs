@@ -8,9 +8,10 @@ use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
 
 use bench_harness::plural::were;
-use bench_sweep::analysis::runs::{Failure, FailureKind, Purpose};
+use bench_sweep::analysis::runs::{Design, Failure, FailureKind, Purpose};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 /// Failed attempts that mean the same for the sweep.
 pub(crate) struct Section<'a> {
@@ -36,14 +37,20 @@ enum Topic {
     Flaky,
     Search,
     Partitions,
+    Confirm,
+    Inherited,
+    Forecast,
     Replaced,
 }
 
 impl Topic {
-    fn new(Failure { kind, attempt }: &Failure<'_>) -> Topic {
+    fn new(Failure { kind, attempt, .. }: &Failure<'_>) -> Topic {
         match (attempt.purpose, attempt.retried) {
             _ if *kind == FailureKind::Flaky => Topic::Flaky,
             (_, Some(_)) => Topic::Replaced,
+            _ if attempt.design != Design::OWN => Topic::Forecast,
+            (Purpose::Confirm, None) => Topic::Confirm,
+            (Purpose::Inherited, None) => Topic::Inherited,
             (Purpose::Grid, None) => Topic::Row,
             _ if *kind == FailureKind::AsWritten => Topic::AsWritten,
             (Purpose::AsWritten, None) => Topic::AsWritten,
@@ -60,6 +67,9 @@ impl Topic {
             Topic::Flaky => format!("{runs} failed, but not when repeated, which may be a rare bug"),
             Topic::Search => format!("{runs} of the search did not pass"),
             Topic::Partitions => format!("{runs} with partitions did not pass"),
+            Topic::Confirm => format!("{runs} of confirm did not pass"),
+            Topic::Inherited => format!("{runs} of this node in another folder did not pass"),
+            Topic::Forecast => format!("{runs} of a forecast did not pass"),
             Topic::Replaced => {
                 format!("{} did not pass, and {} repeated", count(failed, "earlier attempt"), were(failed))
             }
@@ -74,19 +84,27 @@ pub(crate) fn sections<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
         by_topic.entry(Topic::new(failure)).or_default().push(failure.attempt.record);
     }
     let rows = conclusions.records();
-    let names = Names::among(rows.iter().map(|record| &record.run));
     let mut sections = Vec::new();
     for (topic, failed) in by_topic {
+        // A forecast has other values or another topology than the rows.
+        let of_forecast = if topic == Topic::Forecast { &failed[..] } else { &[] };
+        let names = Names::among(rows.iter().chain(of_forecast.iter().copied()).map(|record| &record.run));
         sections
             .push(Section { heading: topic.heading(failed.len(), rows), groups: by_reason(&failed, &names) });
     }
     sections
 }
 
-/// Returns a warning for each file of attempts that could not be read.
+/// Returns a warning for each file of attempts that could not be read, and one for those that are gone.
 pub(crate) fn unreadable(conclusions: &Conclusions<'_>) -> Vec<String> {
-    let problems = conclusions.runs().unreadable.iter();
-    problems.map(|problem| format!("some runs are left out: {problem}")).collect()
+    const MAX_NAMED: usize = 3;
+    let gaps = &conclusions.runs().gaps;
+    let mut problems = gaps.unreadable.clone();
+    let missing: Vec<String> = gaps.missing_files.iter().map(|file| file.display().to_string()).collect();
+    if !missing.is_empty() {
+        problems.push(format!("{} {} missing", first_names(&missing, MAX_NAMED), are(missing.len())));
+    }
+    problems.iter().map(|problem| format!("some runs are left out: {problem}")).collect()
 }
 
 /// Groups `failed` attempts by status and reason, in order of first appearance.
@@ -104,19 +122,18 @@ fn by_reason<'a>(failed: &[&'a RunRecord], names: &Names) -> Vec<FailureGroup<'a
     groups
 }
 
-pub(crate) fn has_lost_values(record: &RunRecord) -> bool {
-    record.measured.status == Status::LostValues
-        || record.metrics().is_some_and(|metrics| metrics.lost_count > 0)
-}
-
-/// Says of each section beyond the rows of `sweep.csv` how many attempts it has.
-pub fn beside_rows(sweep: &str, runs: &SweepRuns) -> Vec<String> {
-    let mut counts: BTreeMap<Topic, usize> = BTreeMap::new();
+/// Says of each section how many attempts it has, and why the first has failed. The sweep is in `folder`.
+pub fn in_short(sweep: &str, folder: &Path, runs: &SweepRuns) -> Vec<String> {
+    let mut by_topic: BTreeMap<Topic, Vec<&RunRecord>> = BTreeMap::new();
     for failure in runs.failures() {
-        *counts.entry(Topic::new(&failure)).or_default() += 1;
+        by_topic.entry(Topic::new(&failure)).or_default().push(failure.attempt.record);
     }
-    counts.remove(&Topic::Row);
-    counts.into_iter().map(|(topic, failed)| format!("in {sweep}, {}", topic.heading(failed, &[]))).collect()
+    let mut sentences = Vec::new();
+    for (topic, failed) in by_topic {
+        let heading = topic.heading(failed.len(), runs.grid());
+        sentences.push(format!("in {sweep}, {heading}: {}", failed[0].reason_and_log(folder)));
+    }
+    sentences
 }
 
 /// Names the configurations of a sweep that have failed runs. Returns `None` if all runs are ok.

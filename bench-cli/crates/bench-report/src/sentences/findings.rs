@@ -8,8 +8,8 @@ use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter};
 
-use super::answer;
 use super::next_steps::{self, Described};
+use super::{answer, unfinished};
 use crate::tables::cells;
 use bench_sweep::analysis::advice::FEWEST_MESSAGES;
 use bench_sweep::analysis::passing::Judgement;
@@ -40,7 +40,8 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
         });
     }
     if let Some(last) = sections.last_mut() {
-        last.findings.extend(answer::outlook_lines(conclusions).iter().map(|line| line.text(conclusions)));
+        let lines = [answer::outlook_lines(conclusions), unfinished::lines(conclusions)].concat();
+        last.findings.extend(lines.iter().map(|line| line.text(conclusions)));
     }
     sections
 }
@@ -120,7 +121,7 @@ const VERDICTS: [&str; 4] = ["passed", "undecided", "misses the limits", "failed
 fn in_words(judgement: Judgement) -> &'static str {
     match judgement {
         Judgement::Passed => VERDICTS[0],
-        Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed => VERDICTS[1],
+        Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => VERDICTS[1],
         Judgement::Missed => VERDICTS[2],
         Judgement::Failed => VERDICTS[3],
     }

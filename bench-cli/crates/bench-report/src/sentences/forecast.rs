@@ -2,10 +2,11 @@
 
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, TreeForecast};
+use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision};
+use bench_sweep::record::RunRecord;
 use bench_test::options::usage::PROGRAM;
 
-use super::answer::{Line, latencies};
+use super::answer::{Line, failures_at, latencies, medians};
 use super::no_answer;
 
 /// Values that wait longer than this in nodes have met a timer, and not just a busy node.
@@ -14,7 +15,7 @@ const MIN_TIMER_MS: u64 = 25;
 /// Returns the verdict on a node that is measured as it is, without the title of the limits.
 pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
     let goal = decision.limits().goal();
-    if let Some(failed) = node.runs.iter().find(|run| run.is_result() && !run.is_ok()) {
+    if let Some(failed) = node.failure {
         return format!("as it is written, the node fails: {}", failed.measured.reason.trim_end_matches('.'));
     }
     let figures = figures(node, &goal);
@@ -52,7 +53,7 @@ fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
 pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
     let Some(node) = decision.as_it_is() else { return Vec::new() };
-    if let Some(failed) = node.runs.iter().find(|run| run.is_result() && !run.is_ok()) {
+    if let Some(failed) = node.failure {
         let command = conclusions.runs().test_command(&failed.run);
         return command
             .into_iter()
@@ -92,8 +93,8 @@ pub(super) fn batching(decision: &Decision<'_>, values: &str, figures: &str) -> 
 /// Says what `tree4` would give. In real time, where that is not measured, gives the command that does.
 pub(super) fn on_tree(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
-    if let Some(forecast) = decision.on_tree() {
-        return vec![Line::Prose(tree_sentence(decision, forecast))];
+    if let Some(forecast) = conclusions.on_tree() {
+        return tree_sentence(forecast).map(Line::Prose).into_iter().collect();
     }
     let is_real_time = decision.start_of_tree().is_some_and(|start| !start.is_simulated());
     let spec = conclusions.runs().spec.as_ref();
@@ -108,18 +109,27 @@ pub(super) fn on_tree(conclusions: &Conclusions<'_>) -> Vec<Line> {
     ]
 }
 
-fn tree_sentence(
-    decision: &Decision<'_>,
-    TreeForecast { runs, is_within_limits }: &TreeForecast<'_>,
-) -> String {
-    let every = runs[0].run.batch_timeout_ms().map(|ms| format!(", every {ms} ms")).unwrap_or_default();
-    let name = format!("Forecast with --topology tree4{every}");
-    if let Some(failed) = runs.iter().find(|run| !run.is_ok()) {
-        return format!("{name}: it fails ({}).", failed.measured.reason.trim_end_matches('.'));
-    }
-    let verdict = if *is_within_limits { "within" } else { "outside" };
+/// Words the last of the limits. Configurations with a single run were only steps on the way.
+fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
+    const NAME: &str = "Forecast with --topology tree4";
+    let (_, decision) = forecast.decisions().last()?;
+    let failed: Vec<&RunRecord> =
+        decision.candidates().iter().filter_map(|candidate| candidate.failure).collect();
+    let repeated = decision
+        .candidates()
+        .iter()
+        .filter(|candidate| candidate.runs.len() > 1 && candidate.failure.is_none());
+    let Some(best) = repeated.min_by(|a, b| a.cmp_cost_within_limits(b)) else {
+        return Some(format!(
+            "{NAME}: it fails ({}).",
+            failed.first()?.measured.reason.trim_end_matches('.')
+        ));
+    };
+    let every = best.run().batch_timeout_ms().map(|ms| format!(", every {ms} ms")).unwrap_or_default();
+    let verdict = if best.judgement.is_within_limits() { "within" } else { "outside" };
     let limits = decision.limits().goal().challenge.unwrap_or("the limits");
-    format!("{}, {verdict} {limits}.", super::answer::medians(&name, runs))
+    let sentence = format!("{}, {verdict} {limits}.", medians(&format!("{NAME}{every}"), &best.runs));
+    Some([sentence].into_iter().chain(failures_at(&failed)).collect::<Vec<_>>().join(" "))
 }
 
 /// Returns the command that repeats the sweep in `folder` as a new one, with further `flags`.

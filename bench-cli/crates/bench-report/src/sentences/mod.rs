@@ -23,6 +23,7 @@ pub mod next_steps;
 mod no_answer;
 pub mod slopes;
 pub mod standings;
+pub mod unfinished;
 
 use bench_sweep::analysis::Warning;
 

@@ -8,7 +8,7 @@ use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 use std::time::Duration;
 
-use bench_sweep::analysis::conclusions::MissingCheck;
+use bench_sweep::analysis::runs::FailureKind;
 
 /// The spec and the folder of a sweep, from which follow-up commands are built.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +26,13 @@ pub(super) fn all(
     sweep: Option<Described<'_>>,
 ) -> Vec<(String, String)> {
     let mut steps = Vec::new();
-    if let Some(command) = sweep.and_then(|sweep| topology_command(decision, sweep)) {
+    // Only a new sweep can settle a failure that did not repeat, and the gate names that command.
+    if conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky) {
+        return steps;
+    }
+    if let Some(command) =
+        sweep.filter(|_| conclusions.on_tree().is_none()).and_then(|sweep| topology_command(decision, sweep))
+    {
         steps.push(("To see what a tree would give".to_owned(), command));
     }
     if sweep.is_some() || is_repeatable(scenario) {
@@ -55,8 +61,8 @@ pub(super) fn all(
 /// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
 /// configuration, or to find the best value. An unfinished answer has named its own.
 pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
-    let mut recommendations = conclusions.decisions().filter_map(|(_, decision)| decision.recommendation());
-    if recommendations.any(|answer| answer.missing.contains(&MissingCheck::Search)) {
+    let is_flaky = conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky);
+    if is_flaky || !conclusions.missing().is_empty() {
         return None;
     }
     let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());
@@ -95,7 +101,7 @@ pub(super) fn limit_flags(limits: &[Limits]) -> Vec<String> {
 fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
     decision.remedy().filter(|remedy| remedy.needs_other_topology)?;
     let is_named = decision.start_of_tree().is_some_and(|start| !start.is_simulated());
-    if decision.is_too_short() || decision.needs_batching() || decision.on_tree().is_some() || is_named {
+    if decision.is_too_short() || decision.needs_batching() || is_named {
         return None;
     }
     let mut words =

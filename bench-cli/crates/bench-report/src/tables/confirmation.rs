@@ -63,6 +63,12 @@ impl<'a> Confirmation<'a> {
 pub fn verdict(confirmations: &[Confirmation<'_>]) -> &'static str {
     if confirmations.iter().all(Confirmation::is_confirmed) {
         "confirmed"
+    } else if confirmations
+        .iter()
+        .flat_map(|confirmation| &confirmation.runs)
+        .any(|run| run.is_result() && !run.is_ok())
+    {
+        "not confirmed: some runs failed"
     } else if confirmations.iter().any(Confirmation::is_refuted) {
         "not confirmed: some runs did not stay below their limits"
     } else {

@@ -7,7 +7,6 @@ use bench_sweep::record::RunRecord;
 use bench_test::output::sheet::Sheet;
 
 use super::medians;
-use crate::sentences::failures;
 
 const VERDICT: &str = "verdict";
 const PARTITIONS: &str = "with partitions";
@@ -48,6 +47,7 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
 
 fn verdict(entry: &Entry<'_>) -> Option<String> {
     match &entry.verdict {
+        _ if entry.has_failed_elsewhere => Some(Verdict::Fail.label().to_owned()),
         Some(verdict) => Some(medians::verdict(verdict)),
         None => (!entry.is_eligible()).then(|| Verdict::Fail.label().to_owned()),
     }
@@ -58,7 +58,7 @@ fn outcome(record: &RunRecord) -> &'static str {
         "correct"
     } else if !record.is_result() {
         "no result"
-    } else if failures::has_lost_values(record) {
+    } else if record.has_lost_values() {
         "loses values"
     } else {
         "failed"

@@ -1,12 +1,17 @@
 //! The one rule that says whether a configuration passes.
 //!
-//! A configuration passes if at least two runs count, all of them are correct and within the limits, and the next run
-//! is expected to be so too. Tables, recommendations, gates and the search all call [`judge`]. They differ only in how
-//! they predict the next run: by a prediction interval ([`super::advice::assess`]), or by the fresh runs of a check.
+//! A configuration passes if at least two runs count, all of them are correct and within the limits, the next run is
+//! expected to be so too, and no other attempt at it has failed. Tables, recommendations, gates and the search all ask a
+//! [`Judge`]. They differ only in how they predict the next run: by a prediction interval
+//! ([`super::advice::assess`]), or by the fresh runs of a check.
+
+use std::collections::HashMap;
 
 use super::advice::{PROOF, Verdict};
+use super::runs::{Failure, FailureKind};
 use crate::record::RunRecord;
-use crate::spec::Limits;
+use crate::spec::run::ConfigurationId;
+use crate::spec::{Limits, RunSpec};
 
 /// Where the next run of a configuration is expected, relative to the limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,14 +31,49 @@ pub enum Judgement {
     NoEvidence,
     /// Some runs missed a limit, or lack a limited metric.
     Mixed,
+    /// The runs are within the limits, but one of them failed at first.
+    Flaky,
     /// The runs were correct, but the next one is expected to miss a limit.
     Missed,
     /// A run was not correct.
     Failed,
 }
 
-/// Judges the `runs` of one configuration.
-pub fn judge(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) -> Judgement {
+/// Knows the failed attempts of a sweep, so that no caller can leave one out. The default is for rows that are all there
+/// is.
+#[derive(Clone, Debug, Default)]
+pub struct Judge {
+    /// [`Judgement::Flaky`] or [`Judgement::Failed`].
+    failed: HashMap<ConfigurationId, Judgement>,
+}
+
+impl Judge {
+    pub fn new<'a>(failures: impl IntoIterator<Item = &'a Failure<'a>>) -> Judge {
+        let mut failed = HashMap::new();
+        // A row counts among the repetitions of its own series, of which a table may have several with equal values.
+        let failures = failures.into_iter().filter(|failure| !failure.attempt.is_row());
+        for failure in failures.filter(|failure| failure.kind != FailureKind::NoResult) {
+            let judgement = if failure.did_not_repeat { Judgement::Flaky } else { Judgement::Failed };
+            let worst = failed.entry(failure.attempt.record.run.configuration()).or_insert(judgement);
+            *worst = judgement.max(*worst);
+        }
+        Judge { failed }
+    }
+
+    /// Judges the configuration of which `repetitions` are the last attempts.
+    pub fn judge(&self, limits: &Limits, repetitions: &[&RunRecord], next_run: NextRun) -> Judgement {
+        let by_figures = judge_repetitions(limits, repetitions, next_run);
+        let by_failures = repetitions.first().and_then(|record| self.of_failures(&record.run));
+        by_failures.map_or(by_figures, |judgement| judgement.max(by_figures))
+    }
+
+    /// Returns what failed attempts alone say of the configuration of `run`, if it has any beside the rows.
+    pub fn of_failures(&self, run: &RunSpec) -> Option<Judgement> {
+        if self.failed.is_empty() { None } else { self.failed.get(&run.configuration()).copied() }
+    }
+}
+
+fn judge_repetitions(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) -> Judgement {
     let evidence = limits.evidence(runs.iter().copied());
     if evidence.is_empty() {
         return Judgement::NoEvidence;
@@ -60,14 +100,16 @@ impl Judgement {
 
     /// Returns whether a run speaks against the configuration, so that further runs cannot make it pass.
     pub fn is_ruled_out(self) -> bool {
-        matches!(self, Judgement::Mixed | Judgement::Missed | Judgement::Failed)
+        matches!(self, Judgement::Mixed | Judgement::Flaky | Judgement::Missed | Judgement::Failed)
     }
 
     /// Returns the three-valued verdict that files and the library have.
     pub fn verdict(self) -> Verdict {
         match self {
             Judgement::Passed => Verdict::Pass,
-            Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed => Verdict::Unclear,
+            Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => {
+                Verdict::Unclear
+            }
             Judgement::Missed | Judgement::Failed => Verdict::Fail,
         }
     }
@@ -93,7 +135,7 @@ mod tests {
     fn judged(max_ms: &[u64], others: &[RunRecord], next_run: NextRun) -> Judgement {
         let records: Vec<RunRecord> = (1..).zip(max_ms).map(|(run, &max)| with_max(100, run, max)).collect();
         let runs: Vec<&RunRecord> = records.iter().chain(others).collect();
-        judge(&Limits::CHALLENGES[0], &runs, next_run)
+        Judge::default().judge(&Limits::CHALLENGES[0], &runs, next_run)
     }
 
     #[test]

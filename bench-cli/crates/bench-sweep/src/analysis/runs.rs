@@ -1,23 +1,23 @@
-//! Every attempt of a sweep, each with its purpose. This is the only input of [`conclude`](super::conclude).
-//!
-//! ```text
-//! grid ─► the source as written ─► search ─► checks with fresh runs ─► partitions
-//! ```
+//! Every attempt of a sweep, each with its purpose and its design. This is the only input of
+//! [`conclude`](super::conclude).
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::path::PathBuf;
 
 use bench_test::options::usage::PROGRAM;
 use bench_test::options::value::Value;
+use serde::{Deserialize, Serialize};
 
 use super::Goal;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{RunRecord, Status};
-use crate::spec::Limits;
-use crate::spec::{RunSpec, SweepSpec};
+use crate::spec::run::ConfigurationId;
+use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// Why a run was made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Purpose {
     /// A row of `sweep.csv`. Only these runs are fitted.
     Grid,
@@ -29,6 +29,30 @@ pub enum Purpose {
     Check,
     /// The recommended value, with partitions.
     Partitions,
+    /// A run of the command `confirm`.
+    Confirm,
+    /// A failed run in a folder from which `tune` or `merge` has taken the rows.
+    Inherited,
+}
+
+/// How a forecast changes the node that the user has asked about. By default, it does not.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Design {
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub batcher: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tree4: bool,
+}
+
+impl Design {
+    pub const OWN: Design = Design { batcher: false, tree4: false };
+    pub const BATCHER: Design = Design { batcher: true, tree4: false };
+
+    #[must_use]
+    pub fn on_tree(self) -> Design {
+        Design { tree4: true, ..self }
+    }
 }
 
 /// One execution of a run.
@@ -37,7 +61,17 @@ pub struct Attempt<'a> {
     /// Its log is relative to the sweep's folder.
     pub record: &'a RunRecord,
     pub purpose: Purpose,
+    pub design: Design,
     /// Why a later attempt has replaced it, if one has.
+    pub retried: Option<RetryReason>,
+}
+
+/// An [`Attempt`] that owns its record.
+#[derive(Clone, Debug)]
+pub struct StoredAttempt {
+    pub record: RunRecord,
+    pub purpose: Purpose,
+    pub design: Design,
     pub retried: Option<RetryReason>,
 }
 
@@ -46,8 +80,11 @@ pub struct Attempt<'a> {
 pub struct Failure<'a> {
     pub kind: FailureKind,
     pub attempt: Attempt<'a>,
+    /// Whether the same run was attempted again, and did not fail then.
+    pub did_not_repeat: bool,
 }
 
+/// What a failure means for the sweep. That depends on its configuration, and not on the purpose of its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FailureKind {
     /// The node failed at a value of the grid.
@@ -56,7 +93,7 @@ pub enum FailureKind {
     AsWritten,
     /// One of those two, but the failure did not repeat.
     Flaky,
-    /// The node failed at a value that only the search tried, or with partitions.
+    /// The node failed at a value that only the search tried, with partitions, or in a forecast.
     Explored,
     /// The attempt says nothing about this build of the node.
     NoResult,
@@ -88,12 +125,49 @@ pub struct PatchBase {
     pub sweep: PathBuf,
 }
 
+/// How many of some planned runs have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RunCount {
+    pub done: usize,
+    pub planned: usize,
+}
+
+/// A command that chooses its runs as it goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Searcher {
+    Sweep,
+    Tune,
+}
+
+/// What a folder lacks.
+#[derive(Clone, Debug, Default)]
+pub struct Gaps {
+    /// Why some attempts could not be read. Any of them may have failed.
+    pub unreadable: Vec<String>,
+    /// Files that the sweep has written, and that are gone. Their failed attempts are known all the same.
+    pub missing_files: Vec<PathBuf>,
+    /// The number of attempts that rows count, but that no file describes.
+    pub unknown_attempts: usize,
+    /// Whether runs may have followed the grid, of which a folder of an older release has kept nothing.
+    pub may_lack_answer: bool,
+    /// Present if the grid is unfinished.
+    pub grid: Option<RunCount>,
+    /// Present if `confirm` is unfinished.
+    pub confirm: Option<RunCount>,
+    /// The command that has begun a search here, and has not ended it.
+    pub search: Option<Searcher>,
+}
+
 /// All attempts of a sweep, and what is stored about them.
 #[derive(Clone, Debug, Default)]
 pub struct SweepRuns {
     grid: Vec<RunRecord>,
     /// The attempts that are neither rows of `sweep.csv` nor of a check.
-    others: Vec<(RunRecord, Purpose, Option<RetryReason>)>,
+    others: Vec<StoredAttempt>,
+    pub design: Design,
+    /// The sweeps of other designs. Each is judged like this one.
+    pub forecasts: Vec<SweepRuns>,
     pub spec: Option<SweepSpec>,
     /// The sweep's folder, as seen from the directory in which its node is.
     pub folder: PathBuf,
@@ -108,16 +182,11 @@ pub struct SweepRuns {
     pub searched: Vec<Goal>,
     /// Present if the sweep varies constants of a source, and so ends in a patch.
     pub patch_base: Option<PatchBase>,
-    /// Why some attempts could not be read. Any of them may have failed.
-    pub unreadable: Vec<String>,
+    pub gaps: Gaps,
     /// Whether `--source` has found no batch timeout, so that the grid is the node as it is written.
     pub lacks_timeout: bool,
     /// Whether the timeouts are those of a timer that delays no value.
     pub is_retry_timer: bool,
-    /// A forecast: the same node with a batcher. No gate sees these runs, nor the next.
-    pub with_batcher: Option<Box<SweepRuns>>,
-    /// A forecast: the same node on the topology `tree4`.
-    pub on_tree: Vec<RunRecord>,
 }
 
 impl SweepRuns {
@@ -128,22 +197,43 @@ impl SweepRuns {
 
     /// Adds the last attempts of runs that followed the grid.
     pub fn add(&mut self, purpose: Purpose, records: impl IntoIterator<Item = RunRecord>) {
-        self.others.extend(records.into_iter().map(|record| (record, purpose, None)));
+        let design = self.design;
+        self.others.extend(records.into_iter().map(|record| StoredAttempt {
+            record,
+            purpose,
+            design,
+            retried: None,
+        }));
     }
 
     pub fn add_replaced(&mut self, purpose: Purpose, Replaced { record, reason }: Replaced) {
-        self.others.push((record, purpose, Some(reason)));
+        self.others.push(StoredAttempt { record, purpose, design: self.design, retried: Some(reason) });
+    }
+
+    /// Adds an attempt to the sweep of its design, or else to this one.
+    pub(crate) fn add_attempt(&mut self, attempt: StoredAttempt) {
+        match self.forecasts.iter_mut().find(|forecast| forecast.of_design(attempt.design).is_some()) {
+            Some(forecast) => forecast.add_attempt(attempt),
+            None => self.others.push(attempt),
+        }
+    }
+
+    /// Finds this sweep, or the forecast that has `design`.
+    pub fn of_design(&self, design: Design) -> Option<&SweepRuns> {
+        if self.design == design {
+            return Some(self);
+        }
+        self.forecasts.iter().find_map(|forecast| forecast.of_design(design))
     }
 
     /// Makes the paths of all logs relative to the sweep that has this one in its `subfolder`.
     pub(crate) fn prefix_logs(&mut self, subfolder: &Path) {
-        let others = self.others.iter_mut().map(|(record, ..)| record);
+        let others = self.others.iter_mut().map(|attempt| &mut attempt.record);
         let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
-        for record in self.grid.iter_mut().chain(others).chain(fresh).chain(&mut self.on_tree) {
-            if !record.measured.log.is_empty() {
-                record.measured.log = subfolder.join(&record.measured.log).display().to_string();
-            }
+        for record in self.grid.iter_mut().chain(others).chain(fresh) {
+            record.prefix_log(subfolder);
         }
+        self.forecasts.iter_mut().for_each(|forecast| forecast.prefix_logs(subfolder));
     }
 
     /// Returns the rows of `sweep.csv`, in the order in which their runs ended.
@@ -151,32 +241,49 @@ impl SweepRuns {
         &self.grid
     }
 
-    pub fn attempts(&self) -> impl Iterator<Item = Attempt<'_>> {
-        let grid = self.grid.iter().map(|record| Attempt { record, purpose: Purpose::Grid, retried: None });
-        grid.chain(self.attempts_beside_grid())
+    /// Lists the attempts of all purposes and designs.
+    pub fn attempts(&self) -> Vec<Attempt<'_>> {
+        let grid = self.grid.iter().map(|record| self.last_attempt(record, Purpose::Grid));
+        let of_forecasts = self.forecasts.iter().flat_map(SweepRuns::attempts);
+        grid.chain(self.attempts_beside_grid()).chain(of_forecasts).collect()
     }
 
     fn attempts_beside_grid(&self) -> impl Iterator<Item = Attempt<'_>> {
-        let others =
-            self.others.iter().map(|&(ref record, purpose, retried)| Attempt { record, purpose, retried });
         let fresh = self.checks.iter().flat_map(|check| &check.runs);
-        others.chain(fresh.map(|record| Attempt { record, purpose: Purpose::Check, retried: None }))
+        let fresh = fresh.map(|record| self.last_attempt(record, Purpose::Check));
+        self.others.iter().map(StoredAttempt::borrowed).chain(fresh)
+    }
+
+    fn last_attempt<'a>(&self, record: &'a RunRecord, purpose: Purpose) -> Attempt<'a> {
+        Attempt { record, purpose, design: self.design, retried: None }
+    }
+
+    /// Iterates over the last attempts of this design that are no rows.
+    fn last_beside_grid(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.attempts_beside_grid()
+            .filter(|attempt| attempt.retried.is_none() && attempt.design == self.design)
     }
 
     /// Returns the runs that followed the grid with its settings.
     pub fn further(&self) -> Vec<&RunRecord> {
-        self.attempts_beside_grid()
-            .filter(|attempt| attempt.retried.is_none() && attempt.purpose != Purpose::Partitions)
+        self.last_beside_grid()
+            .filter(|attempt| !matches!(attempt.purpose, Purpose::Partitions | Purpose::Inherited))
             .map(|attempt| attempt.record)
             .collect()
     }
 
-    /// Finds the last attempt at the configuration of `run` among those with partitions.
+    /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
     pub fn partitioned(&self, run: &RunSpec) -> Option<&RunRecord> {
+        let last = self.last_beside_grid().filter(|attempt| attempt.purpose == Purpose::Partitions);
+        let mut attempts = self.failed_with_partitions().chain(last).map(|attempt| attempt.record);
+        attempts.find(|record| record.run.configuration() == run.configuration())
+    }
+
+    /// Iterates over the attempts in which this design has failed with partitions.
+    pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.attempts_beside_grid()
-            .filter(|attempt| attempt.retried.is_none() && attempt.purpose == Purpose::Partitions)
-            .map(|attempt| attempt.record)
-            .find(|record| record.run.configuration() == run.configuration())
+            .filter(|attempt| attempt.purpose == Purpose::Partitions && attempt.design == self.design)
+            .filter(|attempt| !attempt.record.is_ok() && attempt.is_result())
     }
 
     /// Returns the `test` command that repeats `run`, and explains it.
@@ -195,11 +302,9 @@ impl SweepRuns {
 
     /// Returns the runs of the source as it is written, without those that a search chose to add.
     pub fn as_written(&self) -> Vec<&RunRecord> {
-        self.attempts()
-            .filter(|attempt| attempt.retried.is_none() && attempt.purpose <= Purpose::AsWritten)
-            .map(|attempt| attempt.record)
-            .filter(|record| self.is_as_written(&record.run))
-            .collect()
+        let beside = self.last_beside_grid().filter(|attempt| attempt.purpose == Purpose::AsWritten);
+        let records = self.grid.iter().chain(beside.map(|attempt| attempt.record));
+        records.filter(|record| self.is_as_written(&record.run)).collect()
     }
 
     /// Returns whether the sweep was to measure the source as it is written, but has no result of that.
@@ -210,35 +315,53 @@ impl SweepRuns {
 
     /// Lists every attempt that was not correct.
     pub fn failures(&self) -> Vec<Failure<'_>> {
-        self.attempts()
-            .filter(|attempt| !attempt.record.is_ok())
-            .map(|attempt| Failure { kind: self.failure_kind(attempt), attempt })
-            .collect()
-    }
-
-    fn failure_kind(&self, attempt: Attempt<'_>) -> FailureKind {
-        if !attempt.is_result() {
-            return FailureKind::NoResult;
+        let mut failed = self.attempts();
+        failed.retain(|attempt| !attempt.record.is_ok());
+        if failed.is_empty() {
+            return Vec::new();
         }
-        let kind = match attempt.purpose {
-            Purpose::Partitions => return FailureKind::Explored,
-            _ if self.is_as_written(&attempt.record.run) => FailureKind::AsWritten,
-            Purpose::Grid => FailureKind::Grid,
-            Purpose::AsWritten => FailureKind::AsWritten,
-            Purpose::Search | Purpose::Check => return FailureKind::Explored,
-        };
-        if attempt.retried.is_some() && !self.has_failed_again(attempt) { FailureKind::Flaky } else { kind }
+        let listed: HashSet<ConfigurationId> = self.grid.iter().map(|row| row.run.configuration()).collect();
+        let mut failures = Vec::new();
+        for &attempt in &failed {
+            let did_not_repeat =
+                attempt.retried.is_some() && !failed.iter().any(|last| last.is_failed_repetition_of(attempt));
+            let kind = match self.failure_kind(attempt, &listed) {
+                FailureKind::Grid | FailureKind::AsWritten if did_not_repeat => FailureKind::Flaky,
+                kind => kind,
+            };
+            failures.push(Failure { kind, attempt, did_not_repeat });
+        }
+        failures
     }
 
-    fn has_failed_again(&self, earlier: Attempt<'_>) -> bool {
-        let run = earlier.record.run.identity();
-        self.attempts()
-            .filter(|last| last.retried.is_none() && last.purpose == earlier.purpose)
-            .any(|last| !last.record.is_ok() && last.is_result() && last.record.run.identity() == run)
+    fn failure_kind(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> FailureKind {
+        let run = &attempt.record.run;
+        if !attempt.is_result() {
+            FailureKind::NoResult
+        } else if attempt.design != self.design || attempt.purpose == Purpose::Partitions {
+            FailureKind::Explored
+        } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
+            FailureKind::AsWritten
+        } else if attempt.purpose == Purpose::Grid || listed.contains(&run.configuration()) {
+            FailureKind::Grid
+        } else {
+            FailureKind::Explored
+        }
+    }
+}
+
+impl StoredAttempt {
+    pub fn borrowed(&self) -> Attempt<'_> {
+        Attempt { record: &self.record, purpose: self.purpose, design: self.design, retried: self.retried }
     }
 }
 
 impl Attempt<'_> {
+    pub fn stored(self) -> StoredAttempt {
+        let Attempt { record, purpose, design, retried } = self;
+        StoredAttempt { record: record.clone(), purpose, design, retried }
+    }
+
     /// Returns whether the attempt says something about the node as it is now.
     fn is_result(self) -> bool {
         match self.retried {
@@ -254,8 +377,16 @@ impl Attempt<'_> {
         }
     }
 
-    /// Returns whether the attempt is a row of `sweep.csv`.
+    fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
+        self.retried.is_none()
+            && self.purpose == earlier.purpose
+            && self.is_result()
+            && self.record.run.repetition == earlier.record.run.repetition
+            && self.record.run.identity() == earlier.record.run.identity()
+    }
+
+    /// Returns whether the attempt is a row of the `sweep.csv` that the user has asked for.
     pub fn is_row(self) -> bool {
-        self.purpose == Purpose::Grid && self.retried.is_none()
+        self.purpose == Purpose::Grid && self.retried.is_none() && self.design == Design::OWN
     }
 }

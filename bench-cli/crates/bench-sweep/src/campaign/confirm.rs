@@ -1,5 +1,6 @@
 //! Builds a sweep that reruns the recommended configurations of an earlier sweep.
 
+use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
@@ -9,14 +10,19 @@ use bench_test::options::usage::UsageError;
 
 use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
-use super::sweep::{KeptNode, folder};
+use super::sweep::{KeptNode, folder, ledger};
 use crate::analysis::Series;
 use crate::analysis::SweepRuns;
 use crate::analysis::advice::AIMS;
 use crate::analysis::advice::BestConfiguration;
+use crate::analysis::runs::RunCount;
 use crate::analysis::{Conclusions, Metric, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
+
+/// The subfolder of a sweep into which `confirm` writes by default.
+#[doc(hidden)]
+pub const CONFIRM_FOLDER: &str = "confirm";
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest
 /// latency.
@@ -24,7 +30,7 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
 pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
-    let runs = SweepRuns::from_rows(&sweep.records);
+    let runs = SweepRuns::read(sweep);
     let chosen = chosen(sweep, &conclude(&runs, View::new(limits)))?;
     Ok(chosen.into_iter().map(|(best, _)| best).collect())
 }
@@ -131,4 +137,34 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
         sweep.csv.display()
     );
     Ok(())
+}
+
+/// Returns whether the `fresh` runs in `directory` have measured the same node as the `rows` of the sweep in `folder`.
+pub(super) fn are_runs_of(fresh: &[RunRecord], directory: &Path, rows: &[RunRecord], folder: &Path) -> bool {
+    let (Some(first_fresh), Some(first_row)) = (fresh.first(), rows.first()) else { return false };
+    let origins = Origin::read(folder).ok().flatten().zip(Origin::read(directory).ok().flatten());
+    let began = rows.iter().filter_map(|row| row.measured.started_at).min();
+    first_fresh.run.node == first_row.run.node
+        && first_fresh.measured.started_at.map(|at| at.as_second()) >= began.map(|at| at.as_second())
+        && origins.is_none_or(|(before, now)| before.has_same_node(&now) != Some(false))
+}
+
+/// Counts the `fresh` runs of `spec`, if some are missing. Not all combinations of its values need be recommended.
+pub(super) fn unfinished(spec: &SweepSpec, fresh: &[RunRecord]) -> Option<RunCount> {
+    let begun = fresh.iter().map(|record| record.run.configuration()).collect::<HashSet<_>>().len();
+    let configurations = spec.grid.axes.iter().map(|(_, values)| values.len()).fold(begun, usize::max);
+    let planned = configurations * spec.grid.repetitions as usize;
+    (fresh.len() < planned).then_some(RunCount { done: fresh.len(), planned })
+}
+
+/// Stores the failures of the fresh runs in `directory` with `sweep`, where later commands count them.
+///
+/// # Errors
+/// If a file cannot be read or written.
+#[doc(hidden)]
+pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()> {
+    if sweep.spec.is_none() || is_another_build(sweep, directory)? {
+        return Ok(());
+    }
+    ledger::inherit(&sweep.csv.with_file_name("."), &SweepRuns::read_so_far(directory)?, directory)
 }

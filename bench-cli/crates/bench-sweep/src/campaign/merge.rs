@@ -10,10 +10,12 @@ use bench_test::options::start_date::StartDate;
 use bench_test::text;
 
 use super::sweep::folder::{add_distributions, build_in, files_in, label, spec_in, write_spec};
+use super::sweep::ledger::{self, Ledger};
 use super::sweep::origin::Origin;
 use super::sweep::{
     CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match, recorded,
 };
+use crate::analysis::SweepRuns;
 use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{self, LatencyFile};
@@ -142,7 +144,8 @@ pub fn merge_reporting(
         damaged.flat_map(|part| distribution::warnings(&part.folder, &part.records)).collect();
     of_shards.iter().chain(latencies.warnings()).for_each(|warning| warn(warning));
     let build = Build { start_date: Some(widest.start_date()), ..build_in(&widest.folder) };
-    write_spec(out, &spec, &build, true)?;
+    let earlier_ledger = if replace { None } else { Ledger::read(out)? };
+    write_spec(out, &spec, &build, true, Some(&earlier_ledger.unwrap_or_default()))?;
     let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
     // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
     if let Some(origin) = origins.iter().find(|origin| origin.node.is_some()).or(origins.first()) {
@@ -150,6 +153,13 @@ pub fn merge_reporting(
     }
     latencies.rewrite(&records)?;
     csv.rewrite(&records)?;
+    for part in &parts {
+        let earlier = SweepRuns::read_folder(&part.folder, Some(&part.spec), &[]);
+        if !earlier.failures().is_empty() {
+            ledger::inherit(out, &earlier, &part.folder)?;
+        }
+    }
+    ledger::write(out, &SweepRuns::read_folder(out, Some(&spec), &records))?;
     let missing = missing(&spec, &grid, &records, shard_count(&parts))?;
     let builds = origins.iter().map(|origin| &origin.build).collect::<HashSet<_>>().len();
     let torn = parts.iter().filter_map(|part| Some((part.folder.join(CSV_FILE), part.torn_line?))).collect();
@@ -273,7 +283,7 @@ fn shard_count(parts: &[SweepPart]) -> Option<u32> {
 }
 
 /// Makes a record's log path relative to `out`, or absolute if the log is outside `out`.
-fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
+pub(super) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     if record.measured.log.is_empty() {
         return;
     }

@@ -9,6 +9,9 @@ pub mod in_process;
 mod jvm;
 pub mod locate;
 pub mod programs;
+#[cfg(any(test, feature = "test-support"))]
+#[doc(hidden)]
+pub mod stand_in;
 
 use std::ffi::OsString;
 use std::future::Future;
@@ -207,6 +210,10 @@ impl Execute for Engine {
         progress: Progress,
         stop: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
+        #[cfg(any(test, feature = "test-support"))]
+        if let Some(result) = stand_in::run(&request) {
+            return Ok(result);
+        }
         match self.backend(&request.run) {
             Backend::Maelstrom | Backend::Runner(_) => self.run_process(request, progress, stop).await,
             Backend::InProcess => in_process::execute(request, progress, stop).await,

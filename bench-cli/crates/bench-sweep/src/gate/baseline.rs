@@ -126,7 +126,9 @@ impl<'a> Sweeps<'a> {
             runs(before.failed, before.ok)
         );
         if configuration.fails_anew() {
-            checks.failures.push(sentence);
+            let failed = configuration.runs[1].iter().find(|run| run.is_result() && !run.is_ok());
+            let reason = failed.map(|record| format!(" ({})", record.reason_and_log(&self.after.folder)));
+            checks.failures.push(sentence + &reason.unwrap_or_default());
         } else if after.failed * before.ok > before.failed * after.ok {
             checks.doubt(format!("{sentence}, which may be chance"), self.with_runs(0));
         }

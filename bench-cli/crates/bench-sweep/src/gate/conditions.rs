@@ -6,6 +6,7 @@ use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::analysis::conclusions::{Candidate, Decision, Obstacle};
+use crate::analysis::passing::Judgement;
 use crate::analysis::{Conclusions, Threshold};
 use crate::record::columns::Cell;
 use crate::spec::names::first_names;
@@ -109,6 +110,11 @@ fn check_unmet(
             tolerated.extend(titles);
             continue;
         }
+        let mut candidates = unmet.iter().flat_map(|decision| decision.candidates());
+        if candidates.any(|candidate| candidate.judgement == Judgement::Flaky) && !is_met_somewhere {
+            sweep.doubt_all_flaky(checks);
+            continue;
+        }
         let missing: Vec<String> = unmet.iter().filter_map(|one| missing_metric(one)).collect();
         // A value or a run that is missing may yet meet the limits.
         let is_certain = if condition == UNMET { missing.is_empty() } else { missing.len() < unmet.len() };
@@ -138,12 +144,15 @@ fn is_met(decision: &Decision<'_>) -> bool {
     decision.candidates().iter().any(|candidate| candidate.judgement.is_within_limits())
 }
 
-/// Names a limited metric that a configuration lacks which is otherwise within the limits.
+/// Names a limited metric or the verdict that a configuration lacks which is otherwise within the limits.
 fn missing_metric(decision: &Decision<'_>) -> Option<String> {
     let is_open = |Candidate { runs, .. }: &&Candidate<'_>| {
         runs.iter().all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
     };
     decision.candidates().iter().filter(is_open).find_map(|one| match decision.obstacle(one) {
+        _ if one.runs.iter().any(|row| row.has_unknown_verdict()) => {
+            Some(format!("{} is not known to be correct", one.assessed.configuration()))
+        }
         Obstacle::Missing(metric) => {
             Some(format!("{} is missing for {}", metric.label, one.assessed.configuration()))
         }

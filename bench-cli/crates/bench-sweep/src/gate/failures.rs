@@ -1,10 +1,12 @@
 //! What each failed attempt does to a gate, and to the exit status of a sweep.
 
+use std::collections::BTreeMap;
+
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::{Failure, FailureKind, Purpose};
+use crate::analysis::runs::{Attempt, Design, Failure, FailureKind, Purpose, Searcher};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
 use crate::spec::Names;
@@ -49,32 +51,50 @@ impl<'a> GatedSweep<'a> {
     pub(super) fn check_failures(&self, is_judged: impl Fn(&RunRecord) -> bool, checks: &mut Checks) {
         let mut failing = self.failures(Effect::Fails);
         failing.retain(|failure| failure.attempt.retried.is_none());
-        let (as_written, mut rows): (Vec<Failure<'_>>, Vec<Failure<'_>>) =
+        let (as_written, mut listed): (Vec<Failure<'_>>, Vec<Failure<'_>>) =
             failing.into_iter().partition(|failure| failure.kind == FailureKind::AsWritten);
-        rows.retain(|failure| !is_judged(failure.attempt.record));
-        if !rows.is_empty() {
-            checks.failures.push(format!("{} of {} failed", rows.len(), count(self.records.len(), "run")));
+        listed.retain(|failure| !(failure.attempt.is_row() && is_judged(failure.attempt.record)));
+        if let Some(first) = listed.first() {
+            let further = listed.iter().filter(|failure| !failure.attempt.is_row()).count();
+            let runs = count(self.records.len() + further, "run");
+            checks.failures.push(format!(
+                "{} of {runs} failed ({})",
+                listed.len(),
+                self.describe(first.attempt)
+            ));
         }
         if let Some(first) = as_written.first() {
             let runs = count(as_written.len(), "run");
-            let reason = &first.attempt.record.measured.reason;
+            let reason = first.attempt.record.reason_and_log(&self.folder);
             checks.failures.push(format!("the source as it is written failed in {runs}: {reason}"));
         }
         self.doubt_flaky(&self.failures(Effect::LeavesUndecided), checks);
-        if let Some(problem) = self.runs.unreadable.first() {
+        if let Some(problem) = self.runs.gaps.unreadable.first() {
             checks.doubt(format!("some runs of {} may have failed: {problem}", self.name), self.repeated());
         }
         if self.runs.lacks_as_written() {
-            let missing = format!("{} has not measured the source as it is written", self.name);
+            let missing =
+                format!("{} is unfinished, and has not measured the source as it is written", self.name);
             checks.doubt(missing, [self.with_flags("")]);
         }
+        if self.runs.gaps.search == Some(Searcher::Tune) {
+            checks.doubt(format!("the search of {} is unfinished; resume it with tune", self.name), []);
+        }
         self.note_uncovered(checks);
+        self.note_gaps(checks);
     }
 
     fn failures(&self, wanted: Effect) -> Vec<Failure<'a>> {
         let mut failures = self.runs.failures();
         failures.retain(|failure| effect(failure) == wanted);
         failures
+    }
+
+    /// Raises a doubt about every failure that did not repeat, also at a value of the search.
+    pub(super) fn doubt_all_flaky(&self, checks: &mut Checks) {
+        let mut flaky = self.runs.failures();
+        flaky.retain(|failure| failure.did_not_repeat && failure.kind != FailureKind::NoResult);
+        self.doubt_flaky(&flaky, checks);
     }
 
     fn doubt_flaky(&self, flaky: &[Failure<'_>], checks: &mut Checks) {
@@ -84,21 +104,69 @@ impl<'a> GatedSweep<'a> {
              or a port",
             self.names(flaky),
             self.name,
-            first.attempt.record.measured.status
+            first.attempt.record.reason_and_log(&self.folder)
         );
         checks.doubt(missing, self.repeated_with(" --jobs 1"));
     }
 
     fn note_uncovered(&self, checks: &mut Checks) {
-        let (partitioned, searched): (Vec<Failure<'_>>, Vec<Failure<'_>>) = self
-            .failures(Effect::StandsBeside)
-            .into_iter()
-            .partition(|failure| failure.attempt.purpose == Purpose::Partitions);
-        for (failures, place) in [(searched, "of the search"), (partitioned, "with partitions")] {
-            if !failures.is_empty() {
-                checks.uncovered.push(format!("{} {place}", count(failures.len(), "failed run")));
-            }
+        let mut by_place: BTreeMap<&str, Vec<Attempt<'_>>> = BTreeMap::new();
+        for Failure { attempt, .. } in self.failures(Effect::StandsBeside) {
+            let place = match attempt.purpose {
+                _ if attempt.design != Design::OWN => "of a forecast",
+                Purpose::Partitions => "with partitions",
+                _ => "of the search",
+            };
+            by_place.entry(place).or_default().push(attempt);
         }
+        for (place, failed) in by_place {
+            let runs = count(failed.len(), "failed run");
+            checks.uncovered.push(format!("{runs} {place} ({})", self.describe(failed[0])));
+        }
+    }
+
+    fn note_gaps(&self, checks: &mut Checks) {
+        let gaps = &self.runs.gaps;
+        if gaps.search.is_some() || gaps.confirm.is_some() {
+            checks.uncovered.push("the runs that an unfinished command has yet to make".to_owned());
+        }
+        if !gaps.missing_files.is_empty() {
+            let files: Vec<String> =
+                gaps.missing_files.iter().map(|file| file.display().to_string()).collect();
+            checks
+                .uncovered
+                .push(format!("what is missing from the folder ({})", first_names(&files, MAX_NAMED)));
+        }
+        if gaps.unknown_attempts > 0 {
+            let attempts = count(gaps.unknown_attempts, "earlier attempt");
+            checks.uncovered.push(format!("{attempts} without a record, which may have failed"));
+        }
+        if gaps.may_lack_answer {
+            checks.uncovered.push("any runs after the listed values, which may have failed".to_owned());
+        }
+    }
+
+    /// Fails if the node fails with partitions, unless it does in `baseline` too.
+    pub(super) fn check_partitions(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
+        let Some(failed) = self.runs.failed_with_partitions().next() else { return };
+        if baseline.runs.failed_with_partitions().next().is_some() {
+            return;
+        }
+        let failure = format!("{} fails with partitions ({})", self.name, self.describe(failed));
+        if baseline.runs.gaps.may_lack_answer {
+            checks.doubt(
+                format!("{failure}, and {} has no such run", baseline.name),
+                [baseline.with_flags("")],
+            );
+        } else {
+            checks.failures.push(format!("{failure}, which {} did not", baseline.name));
+        }
+    }
+
+    /// Names a failed attempt, with its reason and its log.
+    pub(super) fn describe(&self, attempt: Attempt<'_>) -> String {
+        let names = Names::among(self.records.iter().map(|record| &record.run));
+        format!("{}: {}", names.run(&attempt.record.run), attempt.record.reason_and_log(&self.folder))
     }
 
     fn names(&self, failures: &[Failure<'_>]) -> String {

@@ -69,7 +69,7 @@ struct Checks {
     failures: Vec<String>,
     /// Only the first doubt is kept, since later ones often follow from it.
     doubt: Option<Doubt>,
-    /// The failed runs that do not decide the gate, such as `2 failed runs of the search`.
+    /// What does not decide the gate, such as `2 failed runs of the search`.
     uncovered: Vec<String>,
 }
 

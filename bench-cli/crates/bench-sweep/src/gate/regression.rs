@@ -35,6 +35,7 @@ pub fn regression(
         let shared = sweeps.check(required, &options.figures, &mut checks);
         sweeps.doubt_fewer_runs(&shared, &mut checks);
         sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
+        sweeps.after.check_partitions(sweeps.before, &mut checks);
         check_limits(sweeps, limits, &mut checks);
         check_as_written(sweeps, (options, limits), &mut checks);
         if limits.iter().any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some()) {

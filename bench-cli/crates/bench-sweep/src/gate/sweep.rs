@@ -9,6 +9,7 @@ use bench_test::options::usage::PROGRAM;
 
 use super::{Checks, Command};
 use crate::analysis::SweepRuns;
+use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
 use crate::campaign::sweep::folder::build_in;
 use crate::campaign::sweep::origin::Origin;
@@ -29,7 +30,7 @@ pub struct GatedSweep<'a> {
     pub(super) records: &'a [RunRecord],
     spec: Option<&'a SweepSpec>,
     /// The sweep's folder, as commands name it.
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     /// The directory in which the node's relative path resolves, unless that is the current one.
     start: Option<PathBuf>,
     pub(super) progress: Progress,
@@ -79,7 +80,7 @@ impl<'a> GatedSweep<'a> {
         gated.progress = match shard {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
-            _ if tune::is_search(sweep) => Progress::Finished,
+            _ if tune::is_search(sweep) || runs.gaps.search == Some(Searcher::Tune) => Progress::Finished,
             _ => gated.progress_of(spec, extension.as_ref()).unwrap_or(Progress::Unknown { is_torn: false }),
         };
         gated
@@ -148,16 +149,14 @@ impl<'a> GatedSweep<'a> {
     }
 
     fn progress_of(&self, spec: &SweepSpec, extension: Option<&SweepSpec>) -> anyhow::Result<Progress> {
-        let missing = extension::missing_runs(extension.unwrap_or(spec), self.records)?;
-        if missing == 0 {
+        let Some(RunCount { done, planned }) = extension::unfinished(spec, extension, self.records)? else {
             return Ok(Progress::Finished);
-        }
-        let done = spec.run_count() - extension::missing_runs(spec, self.records)?;
+        };
         let command = match extension {
             Some(extension) => self.command(extension),
             None => self.with_flags(""),
         };
-        Ok(Progress::Unfinished(Unfinished { done, planned: done + missing, command }))
+        Ok(Progress::Unfinished(Unfinished { done, planned, command }))
     }
 
     /// Raises a doubt unless every planned run has a result.

@@ -1,5 +1,6 @@
 //! `attempts.csv`: the attempts that a later one has replaced in `sweep.csv`. It has the same columns, and `retry_reason`.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
@@ -92,6 +93,30 @@ pub(crate) fn to_csv(attempts: &[Replaced]) -> String {
         text += &format!("{},{reason}\n", String::from_utf8_lossy(&line).trim_end_matches('\n'));
     }
     text
+}
+
+/// Counts the attempts that came before these `rows`.
+pub(crate) fn replaced_count(rows: &[RunRecord]) -> usize {
+    rows.iter().map(|row| row.measured.attempts.saturating_sub(1) as usize).sum()
+}
+
+/// Returns the fields of the row of `record` that are not empty, by the names of their columns.
+pub(crate) fn to_fields(record: &RunRecord) -> BTreeMap<String, String> {
+    let parameters = ParameterColumns::of([&record.run]);
+    let fields = columns::cells(record, &parameters).map(|cell| cell.field());
+    columns::names(&parameters).zip(fields).filter(|(_, field)| !field.is_empty()).collect()
+}
+
+/// Parses what [`to_fields`] has returned.
+pub(crate) fn from_fields(fields: &BTreeMap<String, String>) -> anyhow::Result<RunRecord> {
+    let empty = columns::all().iter().map(|column| column.name).filter(|name| !fields.contains_key(*name));
+    let names: Vec<String> = fields.keys().cloned().chain(empty.map(str::to_owned)).collect();
+    let row = names.iter().map(|name| fields.get(name).cloned().unwrap_or_default());
+    let text = String::from_utf8([columns::encoded(names.clone()), columns::encoded(row)].concat())?;
+    let table =
+        Table::find(&text, &layout::REQUIRED).map_err(|column| anyhow!("there is no column {column:?}"))?;
+    let mut lines = Lines::parse(&table, &[], |_| Ok(()), false);
+    lines.rows.pop().map(|(record, ())| record).with_context(|| lines.unread.join("; "))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Maps the fields of a `sweep.csv` or a side table to columns by name, whatever their order and case.
 
 use std::cell::OnceCell;
+use std::collections::HashSet;
 
 use csv::StringRecord;
 
@@ -33,9 +34,8 @@ impl ColumnLayout {
         own: &[String],
     ) -> Result<ColumnLayout, String> {
         let named: Vec<(usize, &str)> = names.enumerate().filter(|(_, name)| !name.is_empty()).collect();
-        let twice =
-            named.iter().find(|(index, name)| named.iter().any(|(at, other)| at < index && other == name));
-        if let Some((_, name)) = twice {
+        let mut seen = HashSet::new();
+        if let Some((_, name)) = named.iter().find(|(_, name)| !seen.insert(*name)) {
             return Err(format!("there are two columns {name:?}; remove one of them"));
         }
         let index = |column: &'static Column| {

@@ -27,6 +27,7 @@ mod table_file;
 pub mod typed;
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::checker::operation_latencies;
@@ -205,6 +206,33 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn stable_distribution(&self) -> Option<&Distribution> {
         self.measured.distribution.as_ref().filter(|distribution| !distribution.percentiles().is_empty())
+    }
+
+    /// Returns whether values were missing at the end of the run.
+    #[doc(hidden)]
+    pub fn has_lost_values(&self) -> bool {
+        self.measured.status == Status::LostValues
+            || self.metrics().is_some_and(|metrics| metrics.lost_count > 0)
+    }
+
+    /// Says why the run failed, and where its log is if its sweep is in `folder`.
+    #[doc(hidden)]
+    pub fn reason_and_log(&self, folder: &Path) -> String {
+        let reason = match self.measured.reason.trim_end_matches('.') {
+            "" => self.measured.status.to_string(),
+            reason => format!("{}: {reason}", self.measured.status),
+        };
+        match self.measured.log.as_str() {
+            "" => reason,
+            log => format!("{reason}; log: {}", folder.join(log).display()),
+        }
+    }
+
+    /// Makes the path of the log relative to the folder that has this run's sweep in `subfolder`.
+    pub(crate) fn prefix_log(&mut self, subfolder: &Path) {
+        if !self.measured.log.is_empty() {
+            self.measured.log = subfolder.join(&self.measured.log).display().to_string();
+        }
     }
 
     /// Returns the wall-clock duration, if it is known.

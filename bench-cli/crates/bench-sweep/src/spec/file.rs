@@ -77,12 +77,13 @@ struct Keys {
     extends: IgnoredAny,
     #[serde(rename = "start_date")]
     _start_date: IgnoredAny,
+    #[serde(rename = "attempts")]
+    _attempts: IgnoredAny,
 }
 
 impl From<Keys> for SpecFile {
     fn from(keys: Keys) -> SpecFile {
-        let Keys { engine, seed, repetitions, sample, x, node, parameters, limits, extends, _start_date } =
-            keys;
+        let Keys { engine, seed, repetitions, sample, x, node, parameters, limits, extends, .. } = keys;
         SpecFile { engine, seed, repetitions, sample, x, node, parameters, limits, extends }
     }
 }

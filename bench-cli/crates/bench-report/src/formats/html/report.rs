@@ -42,7 +42,6 @@ pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, answer: O
     let rows = [report.sweep.records, forecast.map_or(&[], Conclusions::records)].concat();
     let sections = [
         ("failed", "Failed runs", failed(conclusions)),
-        ("failed-forecast", "Failed runs with a batcher", forecast.and_then(failed)),
         ("advice", "Recommendation", advice(report, conclusions, answer)),
         ("frontier", "Messages against latency", pictures(&frontier)),
         ("figures", "Measurements", Some(measurements(conclusions))),

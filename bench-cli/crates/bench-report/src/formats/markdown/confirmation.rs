@@ -9,11 +9,21 @@ use crate::tables::confirmation::{Confirmation, LEGEND, sheet};
 
 /// Formats the table as Markdown, followed by the limits, the warnings and the `command` that produced it.
 pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], command: &str) -> String {
+    with_failures(confirmations, warnings, &[], command)
+}
+
+/// Like [`markdown`], with a sentence for each kind of `failed` run.
+pub fn with_failures(
+    confirmations: &[Confirmation<'_>],
+    warnings: &[Warning],
+    failed: &[String],
+    command: &str,
+) -> String {
     let mut text = super::table(&sheet(confirmations));
     let _ = writeln!(text, "\n{LEGEND}\n");
     // Several configurations may be recommended for the same limits.
     let limits = distinct(confirmations.iter().map(|one| one.recommended.limits.to_string()));
-    let remarks: Vec<String> = limits.into_iter().chain(warnings.iter().map(sentences::warning)).collect();
+    let remarks = [limits, warnings.iter().map(sentences::warning).collect(), failed.to_vec()].concat();
     text.push_str(&super::list(&remarks));
     let _ = writeln!(text, "```sh\n{command}\n```");
     text

@@ -29,14 +29,14 @@ pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> 
 
 /// Like [`render`], without the recommendations.
 pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
-    if let Some(forecast) = conclusions.with_batcher() {
-        // The answer has the figures of the node itself.
-        let failed = failures::render(conclusions, directory, width, Detail::Short);
-        let heading = wrapped("No batch timeout was found. With a batcher in front of the node:", width);
-        return failed + &heading + &measurements(forecast, directory, width);
+    let mut text = String::new();
+    // Beside a forecast, the answer has the figures of the node itself.
+    let shown = conclusions.with_lines();
+    if conclusions.with_batcher().is_some() {
+        text = wrapped("No batch timeout was found. With a batcher in front of the node:", width);
     }
-    let mut text = table(conclusions, width.min(WIDEST));
-    text.extend(fits(conclusions).iter().chain(&warnings(conclusions)).map(|line| wrapped(line, width)));
+    text += &table(shown, width.min(WIDEST));
+    text.extend(fits(shown).iter().chain(&warnings(shown)).map(|line| wrapped(line, width)));
     text + &failures::render(conclusions, directory, width, Detail::Short)
 }
 

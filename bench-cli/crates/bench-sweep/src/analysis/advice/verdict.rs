@@ -1,4 +1,4 @@
-//! Predicts the next run of each batch timeout, from which [`judge`] decides whether it reliably meets the limits.
+//! Predicts the next run of each batch timeout, from which a [`Judge`] decides whether it reliably meets the limits.
 //!
 //! "Reliably" means that one further run at that timeout would stay below every limit with 95 % confidence:
 //! its upper prediction bound, mean · (1 + t · s · √(1 + 1/r)), is below the limit.
@@ -24,7 +24,7 @@ use bench_harness::named;
 
 use crate::analysis::metric::Metric;
 use crate::analysis::metric_table::MetricDef;
-use crate::analysis::passing::{NextRun, judge};
+use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -146,7 +146,7 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         let figures = samples.each_ref().map(|sample| sample.predict(x, tail));
         let by_metric = limited.iter().map(|(sample, limit)| next_run(sample.predict(x, tail), *limit));
         let next_run = by_metric.max().unwrap_or(NextRun::Within);
-        let verdict = judge(limits, &series.at(x).collect::<Vec<_>>(), next_run).verdict();
+        let verdict = Judge::default().judge(limits, &series.at(x).collect::<Vec<_>>(), next_run).verdict();
         assessed.push(Assessed { series: series.name.clone(), x, label, runs, verdict, figures });
     }
     assessed

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use crate::analysis::advice::{Assessed, assess};
-use crate::analysis::passing::{Judgement, NextRun, judge};
+use crate::analysis::passing::{Judge, Judgement, NextRun};
 use crate::analysis::runs::{Confirmation, Failure, FailureKind};
 use crate::analysis::{MetricDef, Series, SweepRuns};
 use crate::record::RunRecord;
@@ -18,8 +18,8 @@ pub struct Candidate<'a> {
     pub runs: Vec<&'a RunRecord>,
     /// Its runs in the grid.
     pub listed: Vec<&'a RunRecord>,
-    /// Whether one of its runs failed, and passed when it was repeated.
-    pub is_flaky: bool,
+    /// The first of its attempts in which the node failed, wherever that was.
+    pub failure: Option<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
     pub confirmation: Option<&'a Confirmation>,
 }
@@ -33,21 +33,18 @@ impl<'a> Candidate<'a> {
         failures: &[Failure<'a>],
     ) -> Vec<Candidate<'a>> {
         let further = sweep.further();
+        let judge = Judge::new(failures);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
             let confirmation = find_confirmation(sweep, limits, &runs[0].run);
-            let is_flaky = is_flaky(failures, &runs[0].run);
-            let next_run = match NextRun::from(assessed.verdict) {
-                _ if confirmation.is_some() => NextRun::Within,
-                NextRun::Within if is_flaky => NextRun::Unknown,
-                predicted => predicted,
-            };
-            let judgement = judge(limits, &runs, next_run);
+            let next_run = if confirmation.is_some() { NextRun::Within } else { assessed.verdict.into() };
+            let judgement = judge.judge(limits, &runs, next_run);
+            let failure = first_failure(&runs, failures, &judge);
             assessed.verdict = judgement.verdict();
-            candidates.push(Candidate { assessed, judgement, runs, listed, is_flaky, confirmation });
+            candidates.push(Candidate { assessed, judgement, runs, listed, failure, confirmation });
         }
         candidates
     }
@@ -73,7 +70,7 @@ impl<'a> Candidate<'a> {
     }
 
     /// Orders those whose runs are all within the limits first, and then by messages.
-    pub(super) fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
+    pub fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
         let by_limits = other.judgement.is_within_limits().cmp(&self.judgement.is_within_limits());
         by_limits.then(self.messages().total_cmp(&other.messages()))
     }
@@ -91,9 +88,16 @@ fn find_confirmation<'a>(sweep: &'a SweepRuns, limits: &Limits, run: &RunSpec) -
     })
 }
 
-fn is_flaky(failures: &[Failure<'_>], run: &RunSpec) -> bool {
-    failures
-        .iter()
-        .filter(|failure| failure.kind == FailureKind::Flaky)
-        .any(|failure| failure.attempt.record.run.configuration() == run.configuration())
+fn first_failure<'a>(
+    runs: &[&'a RunRecord],
+    failures: &[Failure<'a>],
+    judge: &Judge,
+) -> Option<&'a RunRecord> {
+    if let Some(failed) = runs.iter().find(|run| run.is_result() && !run.is_ok()) {
+        return Some(failed);
+    }
+    judge.of_failures(&runs[0].run)?;
+    let results = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
+    let configuration = runs[0].run.configuration();
+    results.map(|failure| failure.attempt.record).find(|failed| failed.run.configuration() == configuration)
 }

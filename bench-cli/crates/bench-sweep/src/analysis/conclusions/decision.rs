@@ -6,9 +6,10 @@ use bench_harness::settings::Settings;
 use bench_test::runner::message_storm;
 
 use super::curve::Curve;
-use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy, TreeForecast, remedy};
+use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy, remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
+use crate::analysis::passing::Judgement;
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
@@ -72,7 +73,6 @@ pub struct Decision<'a> {
     rejections: Vec<Rejection<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
-    on_tree: Option<TreeForecast<'a>>,
 }
 
 impl<'a> Decision<'a> {
@@ -94,11 +94,12 @@ impl<'a> Decision<'a> {
             contender: index_of(&advice, advice.contender(series, Metric::MsgsPerOp)),
             is_indifferent: best
                 .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
-            crossing: crossing(series, curves, &advice),
+            // A line through the first few timeouts can be far off beyond them.
+            crossing: crossing(series, curves, &advice)
+                .filter(|(_, crossing)| crossing.is_inside || sweep.gaps.grid.is_none()),
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
-            on_tree: TreeForecast::new(&sweep.on_tree, &limits),
             recommendation: None,
             rejections: Vec::new(),
             candidates,
@@ -110,7 +111,18 @@ impl<'a> Decision<'a> {
         if decision.is_settled() {
             decision.advice.next.clear();
         }
+        decision.drop_repetitions_of_flaky();
         decision
+    }
+
+    /// Keeps the advice from asking for more runs of a configuration that no number of them can pass.
+    fn drop_repetitions_of_flaky(&mut self) {
+        for flaky in self.candidates.iter().filter(|candidate| candidate.judgement == Judgement::Flaky) {
+            for next in self.advice.next.iter_mut().filter(|next| next.series == flaky.assessed.series) {
+                next.timeouts_ms.retain(|ms| *ms != flaky.assessed.timeout_ms());
+            }
+        }
+        self.advice.next.retain(|next| !next.timeouts_ms.is_empty());
     }
 
     /// Returns the configuration to use.
@@ -165,11 +177,6 @@ impl<'a> Decision<'a> {
         let start = recommended.or(self.remedy().map(|remedy| &remedy.witness))?;
         (remedy::could_use_tree(&start.runs) && !self.is_too_short() && !self.is_storm())
             .then_some(start.runs[0])
-    }
-
-    /// Returns what runs on `tree4` have shown.
-    pub fn on_tree(&self) -> Option<&TreeForecast<'a>> {
-        self.on_tree.as_ref()
     }
 
     /// Returns whether other batch timeouts need no measuring: one is confirmed, or none can pass.
@@ -227,7 +234,7 @@ impl<'a> Decision<'a> {
         }
         let contender = &self.candidates[self.contender?];
         let is_recommended = self.recommendation().is_some_and(|answer| answer.best.is(contender));
-        (!is_recommended).then_some(contender)
+        (!is_recommended && contender.failure.is_none()).then_some(contender)
     }
 
     /// Returns a passing configuration with fewer messages than the confirmed one, which the search did not check
@@ -281,7 +288,7 @@ impl<'a> Decision<'a> {
                 return Obstacle::Missing(metric);
             }
         }
-        if candidate.is_flaky {
+        if candidate.judgement == Judgement::Flaky {
             Obstacle::Flaky
         } else if runs.len() < 2 || !runs.iter().all(|run| is_evidence(run)) {
             Obstacle::TooFewRuns

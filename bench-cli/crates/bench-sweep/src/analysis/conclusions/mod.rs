@@ -14,6 +14,7 @@ mod candidate;
 pub mod combined;
 mod curve;
 mod decision;
+mod missing;
 pub mod ranking;
 mod recommendation;
 mod rejection;
@@ -21,7 +22,6 @@ mod remedy;
 mod scenario;
 #[cfg(test)]
 mod tests;
-mod tree;
 
 use std::cell::OnceCell;
 use std::sync::LazyLock;
@@ -29,16 +29,16 @@ use std::sync::LazyLock;
 pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
 pub use self::decision::{Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub use self::missing::Missing;
 pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions, with_partitions};
-pub use self::recommendation::{MissingCheck, Partitioned, Recommendation};
+pub use self::recommendation::{Partitioned, Recommendation};
 pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
 pub use self::scenario::Scenario;
-pub use self::tree::TreeForecast;
 use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
-use super::runs::Failure;
+use super::runs::{Design, Failure};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::record::RunRecord;
 use crate::spec::names::plain_name;
@@ -72,7 +72,7 @@ pub struct Conclusions<'a> {
     scenarios: Vec<Scenario<'a>>,
     failures: Vec<Failure<'a>>,
     warnings: Vec<Warning>,
-    with_batcher: Option<Box<Conclusions<'a>>>,
+    forecasts: Vec<Conclusions<'a>>,
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
@@ -83,10 +83,12 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
     let grid = runs.grid();
     Conclusions {
         by_default_axis: Series::group(grid),
-        with_batcher: runs
-            .with_batcher
-            .as_ref()
-            .map(|batched| Box::new(conclude(batched, View { axis: None, ..view }))),
+        forecasts: runs
+            .forecasts
+            .iter()
+            .filter(|forecast| !forecast.grid().is_empty())
+            .map(|forecast| conclude(forecast, View { axis: None, ..view }))
+            .collect(),
         on_words: view.axis.and_then(|axis| Series::group_on_words(axis, grid)),
         ..Conclusions::new(runs, Series::group_on(view.axis, grid), view)
     }
@@ -128,7 +130,7 @@ impl<'a> Conclusions<'a> {
             by_default_axis: series.clone(),
             series,
             on_words: None,
-            with_batcher: None,
+            forecasts: Vec::new(),
             curves,
             scenarios,
             failures,
@@ -143,7 +145,16 @@ impl<'a> Conclusions<'a> {
 
     /// Returns the forecast for the same node with a batcher, if one was measured. It decides no gate.
     pub fn with_batcher(&self) -> Option<&Conclusions<'a>> {
-        self.with_batcher.as_deref()
+        self.forecast(Design::BATCHER)
+    }
+
+    /// Returns the forecast for this design on the topology `tree4`, if one was measured.
+    pub fn on_tree(&self) -> Option<&Conclusions<'a>> {
+        self.forecast(self.runs.design.on_tree())
+    }
+
+    fn forecast(&self, design: Design) -> Option<&Conclusions<'a>> {
+        self.forecasts.iter().find(|forecast| forecast.runs.design == design)
     }
 
     /// Returns the conclusions that have lines to show: the forecast, if the node itself has no timeout.
@@ -156,7 +167,7 @@ impl<'a> Conclusions<'a> {
         self.runs.grid()
     }
 
-    /// Returns every attempt that was not correct, whatever its purpose.
+    /// Returns every attempt that was not correct, whatever its purpose and design.
     pub fn failures(&self) -> &[Failure<'a>] {
         &self.failures
     }

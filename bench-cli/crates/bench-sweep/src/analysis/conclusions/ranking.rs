@@ -3,8 +3,9 @@
 use bench_harness::settings::Settings;
 
 use super::curve::RowVerdict;
-use super::{Candidate, Conclusions, Decision, Scenario, decision};
+use super::{Candidate, Conclusions, Decision, Scenario, decision, with_partitions};
 use crate::analysis::advice::Verdict;
+use crate::analysis::passing::Judge;
 use crate::analysis::{MetricDef, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
@@ -30,13 +31,17 @@ pub struct Entry<'a> {
     pub runs: Vec<&'a RunRecord>,
     /// `None` if there are no limits.
     pub verdict: Option<RowVerdict>,
-    /// Its run with partitions, if it had one.
+    /// A run with partitions in which its design failed, or else its own, if it had one.
     pub partitioned: Option<&'a RunRecord>,
+    /// Whether it cannot win although its runs are correct: another attempt failed, or its design does with the
+    /// partitions that the challenges require.
+    pub has_failed_elsewhere: bool,
 }
 
 /// A scenario of one sweep.
 struct Competitor<'c, 'a> {
     sweep: &'a str,
+    conclusions: &'c Conclusions<'a>,
     scenario: &'c Scenario<'a>,
 }
 
@@ -69,7 +74,7 @@ fn group_by_scenario<'c, 'a>(sweeps: &'c [(&'a str, Conclusions<'a>)]) -> Vec<Ve
     let mut fields: Vec<Vec<Competitor<'c, 'a>>> = Vec::new();
     for (sweep, conclusions) in sweeps {
         for scenario in conclusions.scenarios() {
-            let competitor = Competitor { sweep, scenario };
+            let competitor = Competitor { sweep, conclusions, scenario };
             match fields.iter_mut().find(|field| conditions(field[0].scenario) == conditions(scenario)) {
                 Some(field) => field.push(competitor),
                 None => fields.push(vec![competitor]),
@@ -91,7 +96,14 @@ fn mixes_topologies(field: &[Competitor<'_, '_>]) -> bool {
     field.iter().any(|competitor| competitor.scenario.run().settings.topology != first)
 }
 
-impl Competitor<'_, '_> {
+impl<'a> Competitor<'_, 'a> {
+    /// Finds a failure with partitions under the other settings of `run`. No timeout mends that, so any value counts.
+    fn failure_with_partitions(&self, run: &RunSpec) -> Option<&'a RunRecord> {
+        let settings = with_partitions(run)?.settings;
+        let mut failed = self.conclusions.runs().failed_with_partitions().map(|attempt| attempt.record);
+        failed.find(|record| record.run.settings == settings && record.run.parameters == run.parameters)
+    }
+
     /// Names one of its configurations, with the topology if others in the `field` have another.
     fn name(&self, configuration: String, field: &[Competitor<'_, '_>]) -> String {
         if mixes_topologies(field) {
@@ -111,12 +123,14 @@ fn answer_entry<'a>(
     let decision = &competitor.scenario.decisions()[index];
     let recommendation = decision.recommendation();
     let candidate = recommendation.map(|answer| &answer.best).or_else(|| closest(decision))?;
+    let failed = competitor.failure_with_partitions(candidate.run());
     Some(Entry {
         sweep: competitor.sweep,
         name: competitor.name(candidate.assessed.configuration(), field),
         runs: candidate.shown_runs().to_vec(),
         verdict: Some(RowVerdict::new(candidate, decision)),
-        partitioned: recommendation.and_then(|answer| Some(answer.partitioned.as_ref()?.record)),
+        partitioned: failed.or_else(|| Some(recommendation?.partitioned.as_ref()?.record)),
+        has_failed_elsewhere: failed.is_some() && !decision.limits().challenge().is_empty(),
     })
 }
 
@@ -155,6 +169,7 @@ fn entries_of<'a>(
     competitor: &Competitor<'_, 'a>,
     field: &[Competitor<'_, 'a>],
 ) -> Vec<Entry<'a>> {
+    let judge = Judge::new(competitor.conclusions.failures());
     let points = series.by_x().into_iter();
     points
         .map(|point| Entry {
@@ -163,6 +178,7 @@ fn entries_of<'a>(
             runs: series.at(point.x).collect(),
             verdict: None,
             partitioned: None,
+            has_failed_elsewhere: series.at(point.x).any(|record| judge.of_failures(&record.run).is_some()),
         })
         .collect()
 }
@@ -183,6 +199,7 @@ impl Entry<'_> {
     /// Returns whether every run is correct, and within the limits if there are any.
     pub fn is_eligible(&self) -> bool {
         match &self.verdict {
+            _ if self.has_failed_elsewhere => false,
             Some(verdict) => verdict.judgement.is_within_limits(),
             None => self.runs.iter().all(|run| run.is_ok()),
         }

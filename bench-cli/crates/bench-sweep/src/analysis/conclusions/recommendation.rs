@@ -5,8 +5,8 @@ use std::time::Duration;
 use bench_harness::settings::{Faults, WorkloadKind};
 
 use super::{Candidate, Choice, Decision};
+use crate::analysis::SweepRuns;
 use crate::analysis::runs::Confirmation;
-use crate::analysis::{Goal, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Node, RunSpec, SweepSpec};
 
@@ -23,8 +23,6 @@ pub struct Recommendation<'a> {
     pub instead_of: Option<Candidate<'a>>,
     pub confirmation: Option<&'a Confirmation>,
     pub partitioned: Option<Partitioned<'a>>,
-    /// The steps after the grid that have not been made. Resuming the sweep makes them.
-    pub missing: Vec<MissingCheck>,
     /// The name of its patch in the sweep's folder.
     pub patch: Option<String>,
 }
@@ -34,14 +32,6 @@ pub struct Recommendation<'a> {
 pub struct Partitioned<'a> {
     pub record: &'a RunRecord,
     pub command: Option<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MissingCheck {
-    AsWritten,
-    /// The search along the line, and the fresh runs that confirm its result.
-    Search,
-    Partitions,
 }
 
 impl<'a> Recommendation<'a> {
@@ -67,7 +57,6 @@ impl<'a> Recommendation<'a> {
             instead_of: if is_as_written { None } else { as_written.cloned() },
             confirmation: best.confirmation,
             partitioned: partitioned.map(|record| Partitioned::new(record, sweep)),
-            missing: missing_checks(best, partitioned, sweep, &goal),
             patch: None,
         })
     }
@@ -109,33 +98,6 @@ fn unless_as_good<'d, 'a>(
         }
         _ => winner,
     }
-}
-
-fn missing_checks(
-    best: &Candidate<'_>,
-    partitioned: Option<&RunRecord>,
-    sweep: &SweepRuns,
-    goal: &Goal,
-) -> Vec<MissingCheck> {
-    let Some(spec) = &sweep.spec else { return Vec::new() };
-    let mut missing = Vec::new();
-    if sweep.lacks_as_written() {
-        missing.push(MissingCheck::AsWritten);
-    }
-    let is_search_planned = (sweep.patch_base.is_some() || spec.has_batcher())
-        && sweep.tuned.is_none()
-        && spec.has_default_timeouts();
-    let has_search_ended =
-        best.confirmation.is_some() || sweep.searched.iter().any(|searched| searched.bounds == goal.bounds);
-    if is_search_planned && !has_search_ended {
-        missing.push(MissingCheck::Search);
-    }
-    let needs_partitions =
-        goal.challenge.is_some() && is_tried_with_partitions(spec) && with_partitions(best.run()).is_some();
-    if needs_partitions && sweep.with_batcher.is_none() && !partitioned.is_some_and(RunRecord::is_result) {
-        missing.push(MissingCheck::Partitions);
-    }
-    missing
 }
 
 impl<'a> Partitioned<'a> {

@@ -40,7 +40,12 @@ impl<'a> Rejection<'a> {
             else {
                 continue;
             };
-            let Some(objection) = Objection::new(check, limits) else { continue };
+            let objection = match Objection::new(check, limits) {
+                // The failed attempt was replaced, or was one of another check.
+                Some(Objection::TooClose) if candidate.failure.is_some() => continue,
+                Some(objection) => objection,
+                None => continue,
+            };
             // A resumed `tune` keeps only its latest confirmation, so an earlier one looks like a rejection.
             let may_be_superseded = sweep.tuned.is_some()
                 && recommended.is_some_and(|best| best.messages() <= candidate.messages());

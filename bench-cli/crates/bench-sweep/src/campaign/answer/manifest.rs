@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 use crate::spec::Limits;
 
-pub(super) const FOLDER: &str = "answer";
-pub(super) const FILE: &str = "answer/answer.toml";
+pub(crate) const FOLDER: &str = "answer";
+pub(crate) const FILE: &str = "answer/answer.toml";
 
 /// Paths are relative to the sweep's folder.
 #[derive(Debug, Default, Serialize, Deserialize)]

@@ -26,6 +26,7 @@ pub use self::patches::patch_file;
 use super::sweep::{self, Event, Existing, Observer, Options, SweepResult, folder};
 use super::tune::Searches;
 use crate::analysis::conclusions::{is_tried_with_partitions, with_partitions};
+use crate::analysis::runs::Searcher;
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
@@ -74,6 +75,20 @@ impl Question<'_> {
     /// # Errors
     /// The first error of any step. A stop is no error.
     pub fn answer(&self, freedom: Freedom, observer: &mut impl Observer) -> anyhow::Result<()> {
+        self.note_progress(false)?;
+        let outcome = self.make_runs(freedom, observer);
+        self.note_progress(outcome.is_ok() && !self.is_stopped())?;
+        outcome
+    }
+
+    /// Stores the failures so far in `sweep.toml`, and whether more runs are to come.
+    pub fn note_progress(&self, is_finished: bool) -> anyhow::Result<()> {
+        let mut runs = self.runs();
+        runs.gaps.search = (!is_finished).then_some(Searcher::Sweep);
+        sweep::ledger::write(&self.options.directory, &runs)
+    }
+
+    fn make_runs(&self, freedom: Freedom, observer: &mut impl Observer) -> anyhow::Result<()> {
         if let Some(batched) = self.spec_with_batcher()? {
             return self.forecast_batcher(&batched, freedom, observer);
         }
@@ -105,10 +120,9 @@ impl Question<'_> {
             manifest.confirmed = confirmed;
         })?;
         if self.needs_runs() && is_tried_with_partitions(&self.grid.spec) {
-            self.try_partitions(observer)
-        } else {
-            Ok(())
+            self.try_partitions(observer)?;
         }
+        sweep::ledger::write(&self.options.directory, &self.runs())
     }
 
     /// Stores a patch for each configuration that has run.

@@ -18,7 +18,7 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 impl Question<'_> {
     pub(super) fn search(&self, reach: Reach, observer: &mut impl Observer) -> anyhow::Result<()> {
         let before = self.runs_before_search()?;
-        let known: Vec<RunRecord> = before.attempts().map(|attempt| attempt.record.clone()).collect();
+        let known: Vec<RunRecord> = before.attempts().iter().map(|attempt| attempt.record.clone()).collect();
         let options = self.options_in(SEARCH)?;
         for (_, decision) in conclude(&before, View::new(self.limits)).decisions() {
             if self.is_stopped() {
@@ -37,6 +37,7 @@ impl Question<'_> {
             };
             let start = Start {
                 beside_check: Some(&with_partitions),
+                folder: &self.options.directory,
                 grid: &self.grid.spec.grid,
                 runs: &known,
                 is_open: reach == Reach::AnyTimeout,

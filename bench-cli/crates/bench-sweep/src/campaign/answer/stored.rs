@@ -8,26 +8,33 @@
 //! | `answer/partitions` | partitions |
 //! | `answer/batcher`, which may have an `answer` of its own | the forecast with a batcher |
 //! | `answer/tree4` | the forecast for that topology |
+//! | `confirm` | the runs of that command |
 //!
-//! Each has a `sweep.csv` with the last attempts, and may have an `attempts.csv` with earlier ones.
+//! Each has a `sweep.csv` with the last attempts, and may have an `attempts.csv` with earlier ones. The
+//! [`Ledger`] has the failures of files that are gone.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use bench_test::source::relative;
 
-use super::manifest::{Confirmed, Manifest};
+use super::manifest::{self, Confirmed, Manifest};
 use super::{BATCHER, PARTITIONS, SEARCH, TREE};
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::{Check, Confirmation, PatchBase, Purpose};
-use crate::campaign::sweep::{CSV_FILE, StoredSweep, folder};
+use crate::analysis::conclusions::is_tried_with_partitions;
+use crate::analysis::runs::{Check, Confirmation, Design, PatchBase, Purpose, RunCount, StoredAttempt};
+use crate::campaign::confirm::{self, CONFIRM_FOLDER};
+use crate::campaign::sweep::ledger::Ledger;
+use crate::campaign::sweep::origin::Origin;
+use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder};
 use crate::campaign::tune;
 use crate::record::RunRecord;
 use crate::record::attempts::{self, is_same_attempt};
+use crate::spec::file::SPEC_FILE;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 impl SweepRuns {
-    /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::unreadable`].
+    /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::gaps`].
     pub fn read(sweep: &StoredSweep) -> SweepRuns {
         // The other files of a folder belong only to its `sweep.csv`.
         if !sweep.csv.ends_with(CSV_FILE) {
@@ -39,28 +46,25 @@ impl SweepRuns {
 
     /// Like [`SweepRuns::read`], for a `grid` that has just ended in `directory`.
     pub fn read_folder(directory: &Path, spec: Option<&SweepSpec>, grid: &[RunRecord]) -> SweepRuns {
-        let mut reader = Reader { directory, spec, runs: SweepRuns::from_rows(grid) };
-        reader.runs.spec = spec.cloned();
-        let build = folder::build_in(directory);
-        reader.runs.written = build.own_values();
-        if let Some(source) = build.source {
-            reader.runs.lacks_timeout = source.batcher_timeouts.is_some();
-            reader.runs.is_retry_timer = source.is_retry_timer;
+        Reader::read(directory, spec, grid, Design::OWN)
+    }
+
+    /// Like [`SweepRuns::read`], for a sweep that may have no rows yet.
+    pub(crate) fn read_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
+        let spec = folder::spec_in(directory)?;
+        Ok(SweepRuns::read_folder(directory, spec.as_ref(), &folder::records_in(directory)?))
+    }
+
+    /// Adds an attempt that another file or folder has kept, unless this one has it too.
+    pub(crate) fn add_unless_known(&mut self, attempt: StoredAttempt) {
+        let record = &attempt.record;
+        let is_known = self
+            .attempts()
+            .iter()
+            .any(|known| known.record.run.seed == record.run.seed && is_same_attempt(known.record, record));
+        if !is_known {
+            self.add_attempt(attempt);
         }
-        reader.add_replaced(Path::new(""), grid, Purpose::Grid);
-        if let Some(spec) = spec {
-            let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
-            if let (Ok(folder), Ok(start)) = (directory.canonicalize(), start.canonicalize()) {
-                reader.runs.folder = relative(&folder, &start);
-            }
-            reader.add_search();
-            reader.add_checks(Path::new(""));
-            reader.add_checks(Path::new(SEARCH));
-            reader.add_partitions();
-            reader.add_manifest(spec);
-            reader.add_forecasts();
-        }
-        reader.runs
     }
 }
 
@@ -71,6 +75,36 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    fn read(directory: &Path, spec: Option<&SweepSpec>, grid: &[RunRecord], design: Design) -> SweepRuns {
+        let mut reader = Reader { directory, spec, runs: SweepRuns::from_rows(grid) };
+        reader.runs.design = design;
+        reader.runs.spec = spec.cloned();
+        let build = folder::build_in(directory);
+        reader.runs.written = build.own_values();
+        if let Some(source) = build.source {
+            reader.runs.lacks_timeout = source.batcher_timeouts.is_some();
+            reader.runs.is_retry_timer = source.is_retry_timer;
+        }
+        reader.add_replaced(Path::new(""), grid, Purpose::Grid);
+        reader.add_search();
+        reader.add_checks(Path::new(""));
+        reader.add_checks(Path::new(SEARCH));
+        reader.add_partitions();
+        reader.add_confirm();
+        reader.add_forecast(BATCHER, Design::BATCHER);
+        reader.add_forecast(TREE, design.on_tree());
+        reader.add_ledger();
+        if let Some(spec) = spec {
+            let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
+            if let (Ok(folder), Ok(start)) = (directory.canonicalize(), start.canonicalize()) {
+                reader.runs.folder = relative(&folder, &start);
+            }
+            reader.add_manifest(spec);
+            reader.runs.gaps.grid = reader.unfinished_grid(spec);
+        }
+        reader.runs
+    }
+
     fn add_search(&mut self) {
         let records = self.records_in(Path::new(SEARCH));
         self.add_replaced(Path::new(SEARCH), &records, Purpose::Search);
@@ -93,17 +127,85 @@ impl Reader<'_> {
         self.runs.add(Purpose::Partitions, records);
     }
 
-    /// Leaves out a forecast that is damaged, since it says nothing about the node as it is written.
-    fn add_forecasts(&mut self) {
-        let unreadable = self.runs.unreadable.len();
-        self.runs.on_tree = self.records_in(Path::new(TREE));
-        self.runs.unreadable.truncate(unreadable);
-        let Ok(stored) = StoredSweep::read(&self.directory.join(BATCHER)) else { return };
-        if !stored.records.is_empty() {
-            let mut batched = SweepRuns::read(&stored);
-            batched.prefix_logs(Path::new(BATCHER));
-            self.runs.with_batcher = Some(Box::new(batched));
+    fn add_forecast(&mut self, subfolder: &str, design: Design) {
+        let directory = self.directory.join(subfolder);
+        if !directory.exists() {
+            return;
         }
+        let spec = self.or_note(folder::spec_in(&directory));
+        let rows = self.or_note(folder::records_in(&directory));
+        let mut forecast = Reader::read(&directory, spec.as_ref(), &rows, design);
+        forecast.prefix_logs(Path::new(subfolder));
+        self.runs.gaps.unreadable.append(&mut forecast.gaps.unreadable);
+        self.runs.forecasts.push(forecast);
+    }
+
+    /// Adds the runs of `confirm`, unless they are left over from another build or from a sweep that was replaced.
+    fn add_confirm(&mut self) {
+        let subfolder = Path::new(CONFIRM_FOLDER);
+        let directory = self.directory.join(subfolder);
+        let mut records = self.records_in(subfolder);
+        if !confirm::are_runs_of(&records, &directory, self.runs.grid(), self.directory) {
+            return;
+        }
+        let spec = self.or_note(folder::spec_in(&directory));
+        self.runs.gaps.confirm = spec.and_then(|spec| confirm::unfinished(&spec, &records));
+        self.add_replaced(subfolder, &records, Purpose::Confirm);
+        records.retain(RunRecord::is_result);
+        self.runs.add(Purpose::Confirm, records);
+    }
+
+    /// Adds the failures that only `sweep.toml` has, and notes what is gone.
+    fn add_ledger(&mut self) {
+        let attempts = self.runs.attempts();
+        let of_grid = attempts
+            .iter()
+            .filter(|attempt| attempt.purpose == Purpose::Grid && attempt.design == self.runs.design);
+        let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
+        let has_answer = self.directory.join(manifest::FOLDER).exists();
+        match self.or_note(Ledger::read(self.directory)) {
+            Some(mut ledger) => {
+                for attempt in self.or_note(ledger.failed()) {
+                    self.runs
+                        .add_unless_known(StoredAttempt { design: self.within(attempt.design), ..attempt });
+                }
+                known = known.max(ledger.replaced);
+                ledger.files.retain(|file| !self.directory.join(file).exists());
+                self.runs.gaps.missing_files = ledger.files;
+                self.runs.gaps.search = ledger.unfinished;
+            }
+            None if self.spec.is_none()
+                && (has_answer || self.directory.join(folder::ORIGIN_FILE).exists()) =>
+            {
+                self.runs.gaps.missing_files.push(SPEC_FILE.into());
+            }
+            None => {
+                self.runs.gaps.may_lack_answer =
+                    !has_answer && self.spec.is_some_and(is_tried_with_partitions)
+            }
+        }
+        self.runs.gaps.unknown_attempts = attempts::replaced_count(self.runs.grid()).saturating_sub(known);
+    }
+
+    /// Converts a design that is relative to this folder, which may itself be a forecast.
+    fn within(&self, design: Design) -> Design {
+        let own = self.runs.design;
+        Design { batcher: design.batcher || own.batcher, tree4: design.tree4 || own.tree4 }
+    }
+
+    fn unfinished_grid(&self, spec: &SweepSpec) -> Option<RunCount> {
+        let runs = &self.runs;
+        let is_shard =
+            Origin::read(self.directory).ok().flatten().is_some_and(|origin| origin.shard.is_some());
+        // By design, `tune` runs only some of the grid.
+        let is_search = runs.tuned.is_some()
+            || runs.gaps.search == Some(crate::analysis::runs::Searcher::Tune)
+            || runs.grid().iter().any(|row| row.run.repetition > spec.grid.repetitions);
+        if is_shard || is_search || runs.design.tree4 {
+            return None;
+        }
+        extension::unfinished(spec, extension::read(self.directory).ok().flatten().as_ref(), runs.grid())
+            .ok()?
     }
 
     /// Adds the checks of the search in the subfolder `search`.
@@ -113,7 +215,10 @@ impl Reader<'_> {
             let runs = self.records_in(&subfolder);
             self.add_replaced(&subfolder, &runs, Purpose::Check);
             let planned = self.or_note(folder::spec_in(&check));
-            let Some(planned) = planned else { continue };
+            let Some(planned) = planned else {
+                self.runs.add(Purpose::Check, runs);
+                continue;
+            };
             self.runs.checks.push(Check {
                 goal: planned.limits.first().map(Limits::goal).unwrap_or_default(),
                 is_complete: runs.len() >= planned.run_count(),
@@ -168,17 +273,15 @@ impl Reader<'_> {
         if let Some(spec) = self.spec {
             record.run.label = spec.label_of(record.run.strategy);
         }
-        if !record.measured.log.is_empty() {
-            record.measured.log = subfolder.join(&record.measured.log).display().to_string();
-        }
+        record.prefix_log(subfolder);
     }
 
     /// Returns what was read, or notes the error and returns nothing.
     fn or_note<T: Default>(&mut self, read: anyhow::Result<T>) -> T {
         read.unwrap_or_else(|error| {
             let problem = format!("{error:#}");
-            if !self.runs.unreadable.contains(&problem) {
-                self.runs.unreadable.push(problem);
+            if !self.runs.gaps.unreadable.contains(&problem) {
+                self.runs.gaps.unreadable.push(problem);
             }
             T::default()
         })

@@ -29,6 +29,7 @@ use self::rows::ShardRows;
 use self::script::Scripts;
 use super::sweep;
 use super::sweep::folder::replace_file;
+use super::sweep::ledger::Ledger;
 use super::sweep::origin::Origin;
 use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs, folder};
 use crate::engine::Engine;
@@ -122,7 +123,8 @@ impl<'a> ClusterSweep<'a> {
         let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
-        folder::write_spec(self.folder, self.spec, &self.build, true)?;
+        let ledger = Ledger::read(self.folder).ok().flatten();
+        folder::write_spec(self.folder, self.spec, &self.build, true, ledger.as_ref())?;
         replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;
         replace_file(&layout.merge_script(), &scripts.merge())?;
         let array = client::submit(&layout.array_script(), None).map_err(|error| explain(error, &layout))?;

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use super::folder::{self, EXTENSION_FILE};
 use super::resume;
+use crate::analysis::runs::RunCount;
 use crate::record::RunRecord;
 use crate::spec::SweepSpec;
 use crate::spec::file::SpecFile;
@@ -27,6 +28,20 @@ pub fn read(directory: &Path) -> anyhow::Result<Option<SweepSpec>> {
 pub fn missing_runs(spec: &SweepSpec, records: &[RunRecord]) -> anyhow::Result<usize> {
     let ended = resume::ended_runs(records, false);
     Ok(spec.runs()?.iter().filter(|run| !ended.contains_key(&run.identity())).count())
+}
+
+/// Counts the runs of a sweep that lacks some of those that were asked for.
+pub(crate) fn unfinished(
+    spec: &SweepSpec,
+    extension: Option<&SweepSpec>,
+    records: &[RunRecord],
+) -> anyhow::Result<Option<RunCount>> {
+    let missing = missing_runs(extension.unwrap_or(spec), records)?;
+    if missing == 0 {
+        return Ok(None);
+    }
+    let done = spec.run_count() - missing_runs(spec, records)?;
+    Ok(Some(RunCount { done, planned: done + missing }))
 }
 
 /// Returns the extension after a command that asks for `wanted`. It includes the previous request if that is

@@ -8,11 +8,13 @@ use std::{fs, io};
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
 use bench_test::options::engine::EngineKind;
+use bench_test::options::shell;
 use bench_test::options::start_date::StartDate;
 use bench_test::{listing, text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::ledger::Ledger;
 use crate::campaign::answer;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
@@ -104,6 +106,11 @@ impl StoredSweep {
             path.display()
         );
         ensure!(csv.exists(), "{} has no {CSV_FILE}; name the folder of a sweep", path.display());
+        ensure!(
+            !csv.with_file_name(SPEC_FILE).exists() || csv.metadata().is_ok_and(|file| file.len() > 0),
+            "{0} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {0} --out {0}",
+            shell::path(&Path::new(".").join(&csv).with_file_name("").components().collect::<PathBuf>())
+        );
         let Rows { mut records, torn_line, .. } = csv_file::read(&csv)?;
         // `sweep.toml` describes only `sweep.csv`, not other CSVs in the same folder.
         let spec = match csv.file_name() {
@@ -328,6 +335,7 @@ pub(crate) fn write_spec(
     spec: &SweepSpec,
     build: &Build,
     is_whole: bool,
+    ledger: Option<&Ledger>,
 ) -> anyhow::Result<()> {
     remove_extension(folder)?;
     let path = folder.join(SPEC_FILE);
@@ -343,7 +351,8 @@ pub(crate) fn write_spec(
         StartDate::UNDATED => String::new(),
         date => format!("start_date = \"{date}\"\n"),
     };
-    let text = format!("{heading}\n{date}{}{}", SpecFile::from(spec).to_toml()?, build.to_toml()?);
+    let ledger = ledger.map(Ledger::to_toml).transpose()?.unwrap_or_default();
+    let text = format!("{heading}\n{date}{}{}{ledger}", SpecFile::from(spec).to_toml()?, build.to_toml()?);
     // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
     if fs::read_to_string(&path).is_ok_and(|there| there == text) {
         return Ok(());

@@ -10,6 +10,7 @@ pub mod extension;
 pub mod folder;
 pub(crate) mod guest;
 mod kept_node;
+pub(crate) mod ledger;
 mod options;
 pub mod origin;
 mod prepared;
@@ -48,6 +49,7 @@ pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
 use self::stopping::StoppingRule;
 pub use self::stopping::{Futility, IgnoredParameter, Watch};
+use crate::analysis::SweepRuns;
 use crate::engine::Backend;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
@@ -386,6 +388,11 @@ impl Prepared {
         let Recorder { records, futility, .. } = recorder;
         self.csv.sync()?;
         let pacing = ended?;
+        if self.is_whole || records.iter().any(|record| record.measured.attempts > 1) {
+            let mut runs = SweepRuns::read_folder(&options.directory, Some(&spec), &records);
+            runs.gaps.may_lack_answer &= done > 0;
+            ledger::write(&options.directory, &runs)?;
+        }
         if spec.backend().clock() == ClockKind::Real {
             options.measured_jobs.set(pacing);
         }

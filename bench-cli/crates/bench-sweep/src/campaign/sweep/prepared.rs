@@ -9,6 +9,7 @@ use bench_test::process::orphans;
 use bench_test::source::Source;
 
 use super::folder::IGNORE_FILE;
+use super::ledger::Ledger;
 use super::origin::{Origin, store_provenance, stored_provenance};
 use super::resume::Remaining;
 use super::{
@@ -31,6 +32,8 @@ pub(super) struct Prepared {
     pub csv: CsvFile,
     pub latencies: Option<LatencyFile>,
     pub records: Vec<RunRecord>,
+    /// Whether the sweep runs its whole grid, and not only chosen runs.
+    pub is_whole: bool,
     /// Warnings about the state of the folder, to show before the first run.
     pub warnings: Vec<String>,
 }
@@ -229,7 +232,8 @@ impl Prepared {
         let build =
             options.kept_node.build.clone().or_else(|| (!replace).then(|| folder::build_in(directory)));
         let build = Build { start_date: Some(options.start_date()), ..build.unwrap_or_default() };
-        folder::write_spec(directory, &work.spec, &build, is_whole)?;
+        let ledger = if replace { None } else { Ledger::read(directory)? };
+        folder::write_spec(directory, &work.spec, &build, is_whole, ledger.as_ref())?;
         if let Some(source) = options.kept_node.source() {
             store_provenance(source, directory, !records.is_empty())?;
         }
@@ -249,7 +253,7 @@ impl Prepared {
             origin.write(directory)?;
         }
         warnings.extend(work.upgraded.iter().map(|warning| format!("warning: {warning}")));
-        Ok(Prepared { work, csv, latencies: latencies.ok(), records, warnings })
+        Ok(Prepared { work, csv, latencies: latencies.ok(), records, is_whole, warnings })
     }
 }
 

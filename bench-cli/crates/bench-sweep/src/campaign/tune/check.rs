@@ -7,12 +7,12 @@ use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict};
-use crate::analysis::passing::{Judgement, NextRun, judge};
+use crate::analysis::passing::{Judge, Judgement, NextRun};
 use crate::analysis::{Advice, Series, Warning};
 use crate::campaign::answer::manifest::Manifest;
 use crate::campaign::sweep::SweepResult;
 use crate::campaign::sweep::guest;
-use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
+use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::{Limits, Names, SweepSpec};
@@ -46,6 +46,7 @@ impl Tuner<'_> {
         for warning in Warning::timing(&Series::group(&fresh)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
+        self.read_failures()?;
         self.race.take_fresh(leader, &fresh);
         self.checks.push(fresh.clone());
 
@@ -62,7 +63,7 @@ impl Tuner<'_> {
         } else {
             NextRun::from(assessed.verdict)
         };
-        let judgement = judge_results(&limits, &fresh, next_run);
+        let judgement = judge_results(&self.race.judge, &limits, &fresh, next_run);
         let assessed = named_as_searched(assessed, self.race.records(), &fresh[0]);
         if judgement == Judgement::Passed {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
@@ -73,7 +74,11 @@ impl Tuner<'_> {
             return Ok(Check::Unfinished);
         }
         let missed = largest_miss(&limits, &fresh);
-        let why = if missed > 0.0 { "a run missed a limit" } else { "it is too close to a limit" };
+        let why = match judgement {
+            Judgement::Failed | Judgement::Flaky => "a run failed",
+            _ if missed > 0.0 => "a run missed a limit",
+            _ => "it is too close to a limit",
+        };
         observer
             .on(Event::Noted(&format!("the check does not confirm {}: {why}", assessed.configuration())))?;
         self.race.refute(leader, missed);
@@ -154,7 +159,7 @@ impl Tuner<'_> {
 pub(crate) fn check_folders(directory: &Path) -> Vec<PathBuf> {
     (1..)
         .map(|number| directory.join(folder_name(number)))
-        .take_while(|check| check.join(SPEC_FILE).exists())
+        .take_while(|check| check.join(SPEC_FILE).exists() || check.join(CSV_FILE).exists())
         .collect()
 }
 
@@ -173,13 +178,13 @@ pub(crate) fn check_folder(directory: &Path, sweep: &SweepSpec) -> anyhow::Resul
 }
 
 /// Judges those of `records` that say something about the node. Further runs take the place of the others.
-fn judge_results(limits: &Limits, records: &[RunRecord], next_run: NextRun) -> Judgement {
+fn judge_results(judge: &Judge, limits: &Limits, records: &[RunRecord], next_run: NextRun) -> Judgement {
     let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
-    judge(limits, &results, next_run)
+    judge.judge(limits, &results, next_run)
 }
 
 fn are_within(limits: &Limits, records: &[RunRecord]) -> bool {
-    judge_results(limits, records, NextRun::Unknown).is_within_limits()
+    judge_results(&Judge::default(), limits, records, NextRun::Unknown).is_within_limits()
 }
 
 fn needs_more_runs(limits: &Limits, records: &[RunRecord]) -> bool {

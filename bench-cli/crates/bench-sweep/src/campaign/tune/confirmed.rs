@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use super::check::{assess, named_as_searched};
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::Assessed;
-use crate::analysis::passing::{NextRun, judge};
+use crate::analysis::passing::NextRun;
 use crate::campaign::sweep::folder;
 use crate::record::RunRecord;
 use crate::spec::SweepSpec;
@@ -61,7 +61,7 @@ impl Tuner<'_> {
         let ConfirmedBefore { sweep, runs } = self.confirmed_before.as_ref()?;
         let searched = self.confirmed_index().map_or(&[][..], |index| &self.race.candidates[index].records);
         let results: Vec<&RunRecord> = runs.iter().chain(searched).filter(|run| run.is_result()).collect();
-        let judgement = judge(&self.spec.limits, &results, NextRun::Within);
+        let judgement = self.race.judge.judge(&self.spec.limits, &results, NextRun::Within);
         let assessed = named_as_searched(assess(runs, self.spec.limits)?, self.race.records(), &runs[0]);
         let configuration = Assessed { verdict: judgement.verdict(), ..assessed };
         judgement.is_within_limits().then(|| Recommendation { configuration, sweep: sweep.clone() })

@@ -35,7 +35,7 @@ mod space;
 
 use std::collections::HashSet;
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
@@ -56,9 +56,12 @@ use self::race::{Cost, Race};
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::sweep;
+use super::sweep::ledger;
 use super::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
-use crate::analysis::Metric;
 use crate::analysis::advice::{Assessed, PROOF};
+use crate::analysis::passing::Judge;
+use crate::analysis::runs::{Purpose, Searcher};
+use crate::analysis::{Metric, SweepRuns};
 use crate::campaign::sweep::guest::Waiting;
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
@@ -243,14 +246,19 @@ fn search(
     if let Some(given) = given {
         search.reuse(given, observer)?;
     }
+    search.read_failures()?;
     if let Some(Budget::Time(time)) = spec.budget {
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
     }
-    finish(search, observer)
+    let result = finish(search, observer)?;
+    let unfinished = (result.ending == Ending::Interrupted).then_some(Searcher::Tune);
+    ledger::update(&options.directory, |runs| runs.gaps.search = unfinished)?;
+    Ok(result)
 }
 
 /// What a search after a grid starts from.
 pub(super) struct Start<'a> {
+    pub folder: &'a Path,
     pub grid: &'a Grid,
     /// The runs of the grid, and of the source as it is written.
     pub runs: &'a [RunRecord],
@@ -274,6 +282,8 @@ pub(super) fn follow_line(
     let mut search = Tuner::new(spec, start.grid, options)?;
     search.race.space.is_open = start.is_open;
     search.beside_check = start.beside_check;
+    search.root = start.folder.to_owned();
+    search.read_failures()?;
     search.recall(start.confirmed)?;
     search.follow(start.runs)?;
     finish(search, observer)
@@ -338,6 +348,8 @@ struct Tuner<'a> {
     checks: Vec<Vec<RunRecord>>,
     confirmed_before: Option<ConfirmedBefore>,
     beside_check: Option<BesideCheck<'a>>,
+    /// The folder of the sweep that the search belongs to.
+    root: PathBuf,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
@@ -359,6 +371,7 @@ impl<'a> Tuner<'a> {
             checks: Vec::new(),
             confirmed_before: None,
             beside_check: None,
+            root: options.directory.clone(),
             ends: None,
         })
     }
@@ -371,6 +384,20 @@ impl<'a> Tuner<'a> {
             Ending::Settled | Ending::Interrupted => self.race.leader()?,
         };
         self.is_worth_a_check(leader).then_some(leader)
+    }
+
+    /// Tells the race of the failures that it does not meet among its own runs.
+    fn read_failures(&mut self) -> anyhow::Result<()> {
+        if self.resumes() {
+            let runs = SweepRuns::read_so_far(&self.root)?;
+            let mut failures = runs.failures();
+            failures.retain(|failure| {
+                failure.attempt.retried.is_some()
+                    || !matches!(failure.attempt.purpose, Purpose::Search | Purpose::Check)
+            });
+            self.race.judge = Judge::new(&failures);
+        }
+        Ok(())
     }
 
     /// Returns whether the records in the folder are kept, as opposed to replaced.

@@ -37,7 +37,7 @@ use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::Assessed;
-use crate::analysis::passing::{Judgement, NextRun, judge};
+use crate::analysis::passing::{Judge, Judgement, NextRun};
 use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
 use crate::spec::run::ConfigurationId;
@@ -92,6 +92,7 @@ pub(super) enum Cost {
 pub(super) struct Race {
     pub space: Space,
     limits: Limits,
+    pub judge: Judge,
     metric: Metric,
     /// The maximum number of runs per candidate. A candidate that has no verdict after that many runs is too
     /// close to a limit to be recommended.
@@ -127,6 +128,7 @@ impl Race {
         Race {
             space,
             limits,
+            judge: Judge::default(),
             metric,
             most,
             candidates,
@@ -240,7 +242,7 @@ impl Race {
         let Candidate { records, fresh, assessed, .. } = &self.candidates[index];
         let results: Vec<&RunRecord> = records.iter().chain(fresh).filter(|run| run.is_result()).collect();
         let next_run = assessed.as_ref().map_or(NextRun::Unknown, |assessed| assessed.verdict.into());
-        judge(&self.limits, &results, next_run)
+        self.judge.judge(&self.limits, &results, next_run)
     }
 
     /// Returns whether a candidate can no longer pass.

@@ -6,6 +6,8 @@ use bench_harness::plural::count;
 
 use super::Tuner;
 use super::space::Configuration;
+use crate::analysis::SweepRuns;
+use crate::campaign::merge::relocate_log;
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, Options, StoredSweep};
 use crate::record::RunRecord;
@@ -32,7 +34,7 @@ impl Tuner<'_> {
     /// same build of the node.
     pub(super) fn reuse(&mut self, given: &StoredSweep, observer: &mut impl Observer) -> anyhow::Result<()> {
         let name = given.csv.display();
-        let (points, records) = self.matching(&given.records)?;
+        let (points, mut records) = self.matching(&given.records)?;
         if records.is_empty() {
             let why = format!("warning: no run of {name} is reused: none has the settings of this search");
             return observer.on(Event::Warned(&why));
@@ -46,7 +48,15 @@ impl Tuner<'_> {
             return observer.on(Event::Warned(&why));
         }
         self.race.enter(points)?;
+        for record in &mut records {
+            relocate_log(record, &given.csv.with_file_name(""), &self.options.directory);
+        }
         let records = self.copy(records)?;
+        sweep::ledger::inherit(
+            &self.options.directory,
+            &SweepRuns::read(given),
+            &given.csv.with_file_name(""),
+        )?;
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();
         observer.on(Event::Noted(&format!("reusing {} of {name}", count(records.len(), "run"))))?;

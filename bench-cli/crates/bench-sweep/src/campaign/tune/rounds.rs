@@ -92,6 +92,9 @@ impl Tuner<'_> {
         if ended.stopped {
             return Ok(false);
         }
+        if ended.records.iter().any(|record| record.measured.attempts > 1) {
+            self.read_failures()?;
+        }
         let of_race = |record: &RunRecord| wanted.contains(&record.run.identity());
         self.race.take(ended.records.into_iter().filter(of_race));
         Ok(true)
@@ -114,6 +117,7 @@ impl Tuner<'_> {
             for check in earlier {
                 fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
             }
+            sweep::ledger::replace(&self.options.directory, None)?;
         }
         Ok(ended)
     }

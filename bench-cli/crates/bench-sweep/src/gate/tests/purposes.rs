@@ -98,14 +98,23 @@ fn a_failure_that_did_not_repeat_leaves_every_gate_undecided() {
 }
 
 #[test]
-fn a_failure_of_the_search_or_with_partitions_stands_beside_every_pass() {
+fn a_failure_of_the_search_or_with_partitions_stands_beside_a_pass_unless_the_partitions_are_a_regression() {
     let searched = "does not cover 1 failed run of the search";
     for purpose in [Purpose::Search, Purpose::Check] {
         assert_all_say(&with_last(purpose, lost(900)), "Pass", searched);
         assert_all_say(&with_replaced(purpose, lost(900), RetryReason::FailedBesideOthers), "Pass", searched);
     }
     let partitioned = with_last(Purpose::Partitions, lost(WRITTEN_MS));
-    assert_all_say(&partitioned, "Pass", "does not cover 1 failed run with partitions");
+    let [threshold, unmet, regression, parity] =
+        gates(&steady("new"), &partitioned).map(|gate| format!("{gate:?}"));
+    for said in [threshold, unmet, parity] {
+        assert!(
+            said.starts_with("Pass") && said.contains("does not cover 1 failed run with partitions"),
+            "{said}"
+        );
+    }
+    assert!(regression.starts_with("Fail") && regression.contains("which old did not"), "{regression}");
+    assert!(!has_failed(&partitioned));
 }
 
 #[test]
@@ -122,6 +131,20 @@ fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
     unmeasured.written.clone_from(&damaged.written);
     unmeasured.patch_base.clone_from(&damaged.patch_base);
     assert_all_say(&unmeasured, "Undecided", "has not measured the source as it is written");
-    damaged.unreadable.push("cannot read attempts.csv".to_owned());
+    damaged.gaps.unreadable.push("cannot read attempts.csv".to_owned());
     assert_all_say(&damaged, "Undecided", "cannot read attempts.csv");
+}
+
+#[test]
+fn a_fresh_run_that_fails_at_a_listed_value_fails_every_gate() {
+    for purpose in [Purpose::Check, Purpose::Confirm, Purpose::Inherited] {
+        assert_all_say(&with_last(purpose, lost(200)), "Fail", "lost-values");
+    }
+}
+
+#[test]
+fn an_older_folder_says_what_it_cannot_tell() {
+    let mut runs = correct(&steady("new"));
+    runs.gaps.unknown_attempts = 1;
+    assert_all_say(&runs, "Pass", "1 earlier attempt without a record, which may have failed");
 }

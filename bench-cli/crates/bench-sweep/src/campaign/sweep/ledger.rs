@@ -1,0 +1,229 @@
+//! The table `[attempts]` of `sweep.toml`, which keeps a failure known when the other files of a folder are gone.
+//!
+//! Users commit only `sweep.toml` and `sweep.csv`, and the second has only the last attempts of the grid. So this table
+//! repeats every other failure. It also brings the failures of one folder into another that takes its rows.
+
+use std::collections::{BTreeMap, HashSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use bench_test::text;
+use serde::{Deserialize, Serialize};
+
+use super::folder::{CSV_FILE, files_in, read_toml, replace_file};
+use crate::analysis::SweepRuns;
+use crate::analysis::conclusions::is_tried_with_partitions;
+use crate::analysis::runs::{Attempt, Design, FailureKind, Purpose, Searcher, StoredAttempt};
+use crate::campaign::answer::manifest;
+use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::campaign::merge::relocate_log;
+use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
+use crate::spec::file::SPEC_FILE;
+
+const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec ignores it.\n";
+
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Ledger {
+    pub unfinished: Option<Searcher>,
+    /// The number of attempts that rows of `sweep.csv` have replaced. Those that failed are in `failed`.
+    pub replaced: usize,
+    /// The other files that have attempts, or say what they mean.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<PathBuf>,
+    /// One attempt for each configuration and way of failing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    failed: Vec<Entry>,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct Entry {
+    purpose: Purpose,
+    #[serde(flatten)]
+    design: Design,
+    retry_reason: Option<String>,
+    /// The fields of its row, by the names of their columns.
+    row: BTreeMap<String, String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct InSpecFile<T> {
+    attempts: Option<T>,
+}
+
+impl Entry {
+    fn new(attempt: Attempt<'_>) -> Entry {
+        Entry {
+            purpose: attempt.purpose,
+            design: attempt.design,
+            retry_reason: attempt.retried.map(|reason| reason.to_string()),
+            row: attempts::to_fields(attempt.record),
+        }
+    }
+
+    fn attempt(&self) -> anyhow::Result<StoredAttempt> {
+        let retried = self.retry_reason.as_deref().map(str::parse::<RetryReason>).transpose();
+        Ok(StoredAttempt {
+            record: attempts::from_fields(&self.row)?,
+            purpose: self.purpose,
+            design: self.design,
+            retried: retried.map_err(anyhow::Error::msg)?,
+        })
+    }
+}
+
+impl Ledger {
+    /// Reads the table of the sweep in `folder`. Sweeps of older releases have none, nor do those that need none.
+    pub fn read(folder: &Path) -> anyhow::Result<Option<Ledger>> {
+        Ok(read_toml(&folder.join(SPEC_FILE))?.and_then(|file: InSpecFile<Ledger>| file.attempts))
+    }
+
+    pub fn failed(&self) -> anyhow::Result<Vec<StoredAttempt>> {
+        let failed: anyhow::Result<_> = self.failed.iter().map(Entry::attempt).collect();
+        failed.with_context(|| format!("cannot read [[attempts.failed]] of {SPEC_FILE}"))
+    }
+
+    /// Formats the table, to be appended to the rest of `sweep.toml`.
+    pub(super) fn to_toml(&self) -> anyhow::Result<String> {
+        Ok(format!("\n{HEADING}{}", toml::to_string(&InSpecFile { attempts: Some(self) })?))
+    }
+
+    /// Describes `runs`, which are in `folder`.
+    fn new(folder: &Path, runs: &SweepRuns) -> Ledger {
+        let failures = runs.failures();
+        let rows = failures
+            .iter()
+            .filter(|failure| failure.attempt.is_row() && failure.kind != FailureKind::NoResult);
+        let failed_in_grid: HashSet<_> =
+            rows.map(|failure| failure.attempt.record.run.configuration()).collect();
+        let mut seen = HashSet::new();
+        let mut failed = Vec::new();
+        for failure in failures.iter().filter(|failure| failure.kind != FailureKind::NoResult) {
+            let Attempt { record, purpose, retried, .. } = failure.attempt;
+            let configuration = record.run.configuration();
+            if !failed_in_grid.contains(&configuration)
+                && seen.insert((configuration, purpose, retried.is_some()))
+            {
+                failed.push(Entry::new(failure.attempt));
+            }
+        }
+        let mut files = Vec::new();
+        list_files(folder, Path::new(""), &mut files);
+        Ledger {
+            unfinished: runs.gaps.search,
+            replaced: attempts::replaced_count(runs.grid()).saturating_sub(runs.gaps.unknown_attempts),
+            files,
+            failed,
+        }
+    }
+}
+
+/// Brings the table of the sweep in `folder` up to date with `runs`.
+pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
+    let Some(spec) = &runs.spec else { return Ok(()) };
+    let ledger = Ledger::new(folder, runs);
+    // An empty table says that nothing has failed, which an older folder cannot.
+    let is_needed =
+        ledger != Ledger::default() || is_tried_with_partitions(spec) && !runs.gaps.may_lack_answer;
+    replace(folder, is_needed.then_some(&ledger))
+}
+
+/// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
+pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
+    let mut runs = SweepRuns::read_so_far(folder)?;
+    change(&mut runs);
+    write(folder, &runs)
+}
+
+/// Adds the failures of `earlier`, the sweep in `from`, to the sweep in `folder`.
+pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow::Result<()> {
+    update(folder, |runs| {
+        for failure in earlier.failures().iter().filter(|failure| failure.kind != FailureKind::NoResult) {
+            let mut attempt = failure.attempt.stored();
+            relocate_log(&mut attempt.record, from, folder);
+            if attempt.purpose != Purpose::Partitions {
+                attempt.purpose = Purpose::Inherited;
+            }
+            runs.add_unless_known(attempt);
+        }
+    })
+}
+
+/// Replaces or removes the table, and keeps the rest of `sweep.toml` as it is.
+pub(crate) fn replace(folder: &Path, ledger: Option<&Ledger>) -> anyhow::Result<()> {
+    if Ledger::read(folder)?.as_ref() == ledger {
+        return Ok(());
+    }
+    let path = folder.join(SPEC_FILE);
+    let old = text::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    let table = ledger.map(Ledger::to_toml).transpose()?.unwrap_or_default();
+    replace_file(&path, &(without_table(&old) + &table))
+}
+
+/// Removes the table from the text of a `sweep.toml`, wherever the user has moved it.
+fn without_table(spec_file: &str) -> String {
+    let mut kept = String::new();
+    let mut is_inside = false;
+    for line in spec_file.lines() {
+        if let Some(name) = line.strip_prefix('[') {
+            is_inside = name.trim_start_matches('[').starts_with("attempts");
+        }
+        if !is_inside && line != HEADING.trim_end() {
+            kept.extend([line, "\n"]);
+        }
+    }
+    format!("{}\n", kept.trim_end())
+}
+
+/// Adds the files below `subfolder` from which the attempts of the sweep in `folder` are read.
+fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
+    let is_top = subfolder == Path::new("");
+    let mut entries = files_in(&folder.join(subfolder));
+    entries.sort();
+    for entry in entries {
+        let name = entry.file_name().unwrap_or_default().to_string_lossy();
+        let path = subfolder.join(&*name);
+        let is_part =
+            !is_top || [manifest::FOLDER, CONFIRM_FOLDER].contains(&&*name) || name.starts_with("check-");
+        if entry.is_dir() && is_part && (entry.join(SPEC_FILE).exists() || name == manifest::FOLDER) {
+            list_files(folder, &path, files);
+        } else if name == ATTEMPTS_FILE
+            || path.ends_with(manifest::FILE)
+            || !is_top && [CSV_FILE, SPEC_FILE].contains(&&*name)
+        {
+            files.push(path);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::failed;
+    use crate::record::Status;
+    use crate::record::attempts::is_same_attempt;
+
+    #[test]
+    fn a_failure_reads_back_whatever_its_reason_says_and_leaves_the_other_tables_alone() {
+        let record = failed(100, 1, Status::Crashed)
+            .with(|record| record.measured.reason = "n1 said \"no\", twice: [attempts] \\ é".to_owned());
+        let attempt = Attempt {
+            record: &record,
+            purpose: Purpose::Check,
+            design: Design::BATCHER,
+            retried: Some(RetryReason::Requested),
+        };
+        let ledger = Ledger { failed: vec![Entry::new(attempt)], ..Ledger::default() };
+        let text = format!("seed = 1\n{}\n[build]\ncommand = 'make'\n", ledger.to_toml().unwrap());
+        let read: InSpecFile<Ledger> = toml::from_str(&text).unwrap();
+        let read = read.attempts.unwrap().failed().unwrap().remove(0);
+        assert!(
+            is_same_attempt(&read.record, &record) && read.record.measured.reason == record.measured.reason
+        );
+        assert_eq!(
+            (read.purpose, read.design, read.retried),
+            (attempt.purpose, attempt.design, attempt.retried)
+        );
+        assert_eq!(without_table(&text), "seed = 1\n\n[build]\ncommand = 'make'\n");
+    }
+}

@@ -1,0 +1,147 @@
+//! The stand-in for an engine and its nodes. It computes a run's figures, and lets one chosen run fail or be the last.
+
+use std::cell::RefCell;
+use std::fs;
+use std::rc::Rc;
+use std::time::Duration;
+
+use bench_harness::settings::Topology;
+use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
+use bench_sweep::examples::{example, with_bytes};
+use bench_sweep::record::{Outcome, StableLatencies, Status};
+use bench_sweep::spec::RunSpec;
+use bench_sweep::supervise::stop::{Stop, StopSignal};
+use bench_test::routes::{Cost, MessageUses, Routes, Slowest};
+use tokio::sync::watch;
+
+/// The reason of the failed run, which no other sentence has.
+pub const LOSS: &str = "value 4711 never reached n3";
+
+/// What tells the configurations of all sweeps here apart. The length of a run does not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Configuration {
+    pub timeout_ms: Option<u64>,
+    pub has_batcher: bool,
+    pub is_on_tree: bool,
+    pub has_partitions: bool,
+}
+
+impl Configuration {
+    pub fn of(run: &RunSpec) -> Configuration {
+        Configuration {
+            timeout_ms: run.batch_timeout_ms(),
+            has_batcher: run.has_batcher(),
+            is_on_tree: run.settings.topology == Topology::Tree4,
+            has_partitions: !run.settings.nemesis.faults.is_empty(),
+        }
+    }
+}
+
+/// What happens at the run with this index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mishap {
+    None,
+    /// The run loses values, and no other does.
+    LosesOnce(usize),
+    /// The run loses values, and so does each later one of its configuration.
+    LosesAgain(usize),
+    /// The user presses Ctrl-C as the run ends.
+    Stops(usize),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Node {
+    /// Whether values travel along the suggested topology, which makes the sweep forecast `tree4`.
+    pub follows_topology: bool,
+    /// A factor on its messages.
+    pub waste: f64,
+}
+
+/// The runs so far.
+#[derive(Debug, Default)]
+pub struct History {
+    pub runs: Vec<RunRequest>,
+    pub failed: Option<RunRequest>,
+}
+
+pub struct Cluster {
+    node: Node,
+    mishap: Mishap,
+    pub history: Rc<RefCell<History>>,
+}
+
+impl Cluster {
+    pub fn new(node: Node, mishap: Mishap) -> Cluster {
+        Cluster { node, mishap, history: Rc::default() }
+    }
+
+    /// Returns whether the configuration that has failed got another run after that.
+    pub fn has_tried_again(&self) -> bool {
+        let History { runs, failed } = &*self.history.borrow();
+        let Some(failed) = failed else { return false };
+        let mut later = runs.iter().skip_while(|run| run.directory != failed.directory).skip(1);
+        later.any(|run| Configuration::of(&run.run) == Configuration::of(&failed.run))
+    }
+
+    /// Answers the runs of `command`. Their indices continue those of the command before.
+    pub fn serve<T>(&self, command: impl FnOnce(StopSignal) -> T) -> T {
+        let (stop, signal) = watch::channel(Stop::No);
+        let Cluster { node, mishap, .. } = *self;
+        let history = Rc::clone(&self.history);
+        let run = move |request: &RunRequest| {
+            let mut history = history.borrow_mut();
+            let index = history.runs.len();
+            history.runs.push(request.clone());
+            fs::write(request.directory.join("log.txt"), "").unwrap();
+            if mishap == Mishap::Stops(index) {
+                stop.send_replace(Stop::Soon);
+            }
+            if !history.loses(mishap, index, &request.run) {
+                return measure(node, &request.run);
+            }
+            history.failed.get_or_insert_with(|| request.clone());
+            Outcome::failed(Status::LostValues, LOSS).into()
+        };
+        stand_in::with(run, || command(StopSignal::new(signal)))
+    }
+}
+
+impl History {
+    fn loses(&self, mishap: Mishap, index: usize, run: &RunSpec) -> bool {
+        match (mishap, &self.failed) {
+            (Mishap::LosesOnce(first) | Mishap::LosesAgain(first), None) => index == first,
+            (Mishap::LosesAgain(_), Some(failed)) => Configuration::of(&failed.run) == Configuration::of(run),
+            _ => false,
+        }
+    }
+}
+
+/// Returns a correct run. Each hop takes 50 ms on the network, and half a timeout in a node.
+fn measure(node: Node, run: &RunSpec) -> EngineResult {
+    let hops: u32 = if run.settings.topology == Topology::Tree4 { 3 } else { 4 };
+    let timeout_ms = run.batch_timeout_ms().unwrap_or(0);
+    let cost = Cost { hops, waited_ms: u64::from(hops) * timeout_ms / 2, network_ms: u64::from(hops) * 50 };
+    let median_ms = cost.waited_ms + cost.network_ms + u64::from(run.repetition % 3);
+    let median = Duration::from_millis(median_ms);
+    let max = median * 3 / 2;
+    let mut metrics = example(0, 1).metrics_mut().clone();
+    metrics.msgs_per_op = Some(node.waste * 1500.0 / (timeout_ms + 30) as f64);
+    metrics.operations = (run.settings.rate * run.settings.time_limit.as_secs_f64()) as u64;
+    metrics.stable = Some(StableLatencies { p0: Duration::ZERO, p50: median, p95: max, p99: max, max });
+    let nodes = (0..=hops).map(|index| format!("n{index}")).collect();
+    let routes = Routes {
+        median: cost,
+        last_wait_ms: 0,
+        slowest: Slowest { value: 1, nodes, cost },
+        messages: MessageUses { new: 1, ..MessageUses::default() },
+    };
+    let routes = node.follows_topology.then_some(Ok(routes));
+    EngineResult {
+        // It has no percentiles, which would take a quarter of the time to write and read.
+        distribution: with_bytes(0, 1, 100.0)
+            .measured
+            .distribution
+            .map(|figures| figures.with_routes(routes)),
+        ..Outcome::of(metrics, Duration::MAX, || None).into()
+    }
+}

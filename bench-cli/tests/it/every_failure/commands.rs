@@ -1,0 +1,133 @@
+//! The commands that make runs, as calls of the library.
+
+use std::fs;
+use std::num::NonZeroUsize;
+use std::path::Path;
+
+use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
+use bench_sweep::campaign::answer::{Freedom, Question, Reach};
+use bench_sweep::campaign::sweep::{self, Existing, KeptNode, Options, StoredSweep};
+use bench_sweep::campaign::tune::TuneSpec;
+use bench_sweep::campaign::{confirm, tune};
+use bench_sweep::spec::description::{Build, SourceTable};
+use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use bench_sweep::spec::{Limits, RunSpec, SweepSpec};
+use bench_sweep::supervise::stop::StopSignal;
+use bench_test::options::engine::EngineKind;
+use bench_test::options::value_list::ValueList;
+use bench_test::source::{Profile, Purpose, Recipe, Source};
+use tempfile::TempDir;
+
+use super::cluster::Cluster;
+use crate::common::{called, program};
+
+pub const LIMITS: [Limits; 1] = [Limits::CHALLENGES[1]];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Command {
+    Sweep,
+    Tune,
+    /// It needs a finished sweep in its folder.
+    Confirm,
+}
+
+/// A node's source, and the sweep that `--source . --challenge 3e --runs 2` makes of it.
+pub struct Project {
+    _folder: TempDir,
+    spec: SweepSpec,
+    node: KeptNode,
+    pub has_timer: bool,
+}
+
+impl Project {
+    pub fn new(has_timer: bool) -> Project {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join(".git")).unwrap();
+        let path = folder.path().join("node.py");
+        program(&path, "#!/usr/bin/env python3\nFLUSH_MS = 120\n");
+        let recipe = Recipe { path: &path, command: None, bin: None };
+        let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
+        let mut table = SourceTable::default();
+        let timeouts = if has_timer {
+            source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
+            DEFAULT_BATCH_TIMEOUTS.replace("150", "120,150")
+        } else {
+            table.batcher_timeouts = Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()));
+            "none".to_owned()
+        };
+        let mut file = SpecFile { repetitions: Some(2), limits: LIMITS.to_vec(), ..SpecFile::default() };
+        file.parameters.insert("batch_timeout".to_owned(), ValueList(timeouts));
+        file.node.bin = Some(path.clone());
+        file.node.env.push(recipe.variable(&source.varied()));
+        let spec = file.resolve(EngineKind::Simulated, 1).unwrap();
+        table.vary = source.anchors(&spec.first_run().unwrap().values());
+        let node = KeptNode::new(Build { source: Some(table), ..Build::default() }, Some(source));
+        Project { _folder: folder, spec, node, has_timer }
+    }
+
+    pub fn run(&self, command: Command, folder: &Path, existing: Existing, cluster: &Cluster) {
+        cluster.serve(|stop| {
+            let options = Options { existing, ..self.options(folder, stop) };
+            match command {
+                Command::Sweep => self.sweep(&options),
+                Command::Tune => self.tune(None, &options),
+                Command::Confirm => confirm(&options),
+            }
+        });
+    }
+
+    /// Runs `tune --spec`, which starts from the runs of `given`.
+    pub fn tune_from(&self, given: &StoredSweep, folder: &Path, cluster: &Cluster) {
+        cluster.serve(|stop| self.tune(Some(given), &self.options(folder, stop)));
+    }
+
+    fn options(&self, folder: &Path, stop: StopSignal) -> Options {
+        let mut options = Options::new(folder).unwrap();
+        options.programs.bench_cli = called().into();
+        Options {
+            jobs: NonZeroUsize::new(1),
+            preflight: false,
+            kept_node: self.node.clone(),
+            stop,
+            ..options
+        }
+    }
+
+    fn sweep(&self, options: &Options) {
+        let grid = sweep::run(&self.spec, options, &mut ()).unwrap();
+        let question = Question { grid: &grid, limits: &LIMITS, options };
+        question.store_patches().unwrap();
+        if question.needs_runs() {
+            question.answer(Freedom { reach: Reach::AnyTimeout, of_topology: true }, &mut ()).unwrap();
+        }
+        question.store_patches().unwrap();
+    }
+
+    fn tune(&self, given: Option<&StoredSweep>, options: &Options) {
+        let spec = TuneSpec {
+            sweep: self.spec.clone(),
+            limits: LIMITS[0],
+            minimize: Metric::MsgsPerOp,
+            budget: None,
+        };
+        let searches = tune::run_each(&spec, given, options, &mut ()).unwrap();
+        if !searches.searched.stopped {
+            let question = Question { grid: &searches.searched, limits: &LIMITS, options };
+            question.store_patches().unwrap();
+            question.adopt(&searches, &mut ()).unwrap();
+        }
+    }
+}
+
+/// Repeats the recommended configurations in the subfolder `confirm`.
+fn confirm(options: &Options) {
+    let recorded = StoredSweep::read(&options.directory).unwrap();
+    let runs = SweepRuns::read(&recorded);
+    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let chosen = confirm::chosen(&recorded, &conclusions).unwrap();
+    let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();
+    let spec = SweepSpec { seed: 77, ..confirm::sweep_over(&recorded, &wanted).unwrap() };
+    let options = Options { directory: options.directory.join(confirm::CONFIRM_FOLDER), ..options.clone() };
+    sweep::run(&spec, &options, &mut ()).unwrap();
+    confirm::keep_failures(&recorded, &options.directory).unwrap();
+}

@@ -1,0 +1,165 @@
+//! What each reader of a sweep's folder says, and which configurations it thereby recommends or passes.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use bench_report::formats::terminal::{comparison, full, short};
+use bench_report::formats::{html, markdown};
+use bench_report::sentences::{failures, findings, unfinished};
+use bench_report::{Sweep, SweepReport};
+use bench_sweep::analysis::compare::CompareOptions;
+use bench_sweep::analysis::conclusions::combined::{Combined, Part};
+use bench_sweep::analysis::{Conclusions, MetricDef, SweepRuns, View, conclude};
+use bench_sweep::campaign::confirm;
+use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::gate::{self, Gate, GatedSweep, Required};
+
+use super::cluster::Configuration;
+use super::commands::LIMITS;
+
+const WIDTH: usize = 10_000;
+
+pub struct Folder {
+    pub stored: StoredSweep,
+    runs: SweepRuns,
+}
+
+pub struct Reading {
+    pub reader: &'static str,
+    pub text: String,
+}
+
+impl Folder {
+    /// Returns the error message if the folder holds no readable sweep.
+    pub fn read(path: &Path) -> Result<Folder, String> {
+        let stored = StoredSweep::read(path).map_err(|error| format!("{error:#}"))?;
+        Ok(Folder { runs: SweepRuns::read(&stored), stored })
+    }
+
+    fn conclusions(&self) -> Conclusions<'_> {
+        conclude(&self.runs, View::new(&LIMITS))
+    }
+
+    /// Returns the last screen of `sweep`, `merge` and `plot`.
+    pub fn terminal(&self) -> Reading {
+        let text = short::render(&self.conclusions(), Path::new("out"), WIDTH);
+        let name = self.stored.csv.parent().and_then(Path::file_name).unwrap().to_str().unwrap();
+        Reading { reader: "the terminal", text: text.replace(name, "out") }
+    }
+
+    /// Returns the terminal with `-v`, `summary.md` and `report.html`.
+    pub fn reports(&self) -> [Reading; 3] {
+        let conclusions = self.conclusions();
+        let mut verbose = full::render(&conclusions, Path::new("out"), WIDTH);
+        verbose.extend(findings::all(&conclusions, None).iter().map(ToString::to_string));
+        let StoredSweep { records, spec, .. } = &self.stored;
+        let sweep = Sweep { records, spec: spec.as_ref(), axis: None, limits: &LIMITS };
+        let report = SweepReport {
+            title: "out",
+            folder: "out",
+            csv: "sweep.csv",
+            sweep,
+            pictures: &[],
+            progress: None,
+        };
+        let page = html::report::render(&report, &conclusions, None).replace('\u{a0}', " ");
+        [
+            Reading { reader: "-v", text: verbose },
+            Reading { reader: "summary.md", text: markdown::summary::render(&conclusions, None) },
+            Reading { reader: "report.html", text: page },
+        ]
+    }
+
+    /// Returns the answers of `--fail-if` with a threshold and with `unmet`, and of `--fail-on-regression`.
+    pub fn gates(&self, baseline: &Folder) -> [(&'static str, Gate); 3] {
+        let conclusions = self.conclusions();
+        let before = GatedSweep::new("baseline", &baseline.stored, &baseline.runs);
+        let after = GatedSweep::new("out", &self.stored, &self.runs);
+        let [threshold, unmet] = ["msgs_per_op > 1000", "unmet"].map(|condition| {
+            (condition, gate::conditions(&after, &[condition.parse().unwrap()], &conclusions))
+        });
+        let question = (&CompareOptions::default(), &LIMITS[..]);
+        let regression = gate::regression(&before, &[after], question, Required::All).remove(0);
+        [threshold, unmet, ("--fail-on-regression", regression)]
+    }
+
+    /// Returns what `compare` and `plot out rival` say, and this sweep's configuration if it is ranked first.
+    pub fn beside(&self, rival: &Folder) -> (Reading, Option<Configuration>) {
+        let parts = [("out", self), ("rival", rival)].map(|(label, folder)| Part {
+            label,
+            runs: &folder.runs,
+            axis: None,
+        });
+        let combined = Combined::new(&parts, View::new(&LIMITS));
+        let mut text = comparison::rankings(&combined, WIDTH);
+        text.extend(failures::in_short("out", Path::new("out"), &self.runs));
+        text.extend(unfinished::sentence("out", &combined.conclusions()[0].1));
+        let rankings = combined.rankings();
+        let winner = rankings[0].winner(MetricDef::MSGS_PER_OP).filter(|winner| winner.sweep == "out");
+        (Reading { reader: "plot a b", text }, winner.map(|winner| Configuration::of(&winner.runs[0].run)))
+    }
+
+    /// Lists the configurations that `confirm` would repeat.
+    pub fn to_confirm(&self) -> Vec<Configuration> {
+        let chosen = confirm::chosen(&self.stored, &self.conclusions()).unwrap_or_default();
+        chosen.iter().map(|(_, runs)| Configuration::of(&runs[0].run)).collect()
+    }
+
+    pub fn lists(&self, configuration: Configuration) -> bool {
+        self.stored.records.iter().any(|row| Configuration::of(&row.run) == configuration)
+    }
+}
+
+const AS_IT_IS: Configuration =
+    Configuration { timeout_ms: None, has_batcher: false, is_on_tree: false, has_partitions: false };
+
+impl Reading {
+    /// Lists the configurations that its sentences recommend.
+    pub fn recommended(&self) -> BTreeSet<Configuration> {
+        let mut recommended = BTreeSet::new();
+        for verb in [": use ", ": keep your "] {
+            recommended.extend(
+                self.timeouts_after(verb).map(|(timeout_ms, _)| Configuration { timeout_ms, ..AS_IT_IS }),
+            );
+        }
+        for (timeout_ms, rest) in self.timeouts_after(" at ") {
+            if rest.starts_with(" ms passes with the fewest") {
+                recommended.insert(Configuration { timeout_ms, ..AS_IT_IS });
+            }
+        }
+        for (timeout_ms, _) in self.timeouts_after("one message every ") {
+            recommended.insert(Configuration { timeout_ms, has_batcher: true, ..AS_IT_IS });
+        }
+        let has_batcher = self.text.contains("with a batcher");
+        for (timeout_ms, rest) in self.timeouts_after("tree4, every ") {
+            if rest.lines().next().is_some_and(|sentence| sentence.contains("within 3e")) {
+                recommended.insert(Configuration { timeout_ms, has_batcher, is_on_tree: true, ..AS_IT_IS });
+            }
+        }
+        recommended
+    }
+
+    /// Lists the configurations that its sentences recommend, or that a row of a table passes.
+    pub fn passed(&self) -> BTreeSet<Configuration> {
+        let mut passed = self.recommended();
+        for row in
+            self.text.lines().filter(|line| line.trim_end_matches([' ', '|', '★']).ends_with(" passed"))
+        {
+            let timeout_ms = row.split_whitespace().find_map(|cell| cell.parse().ok());
+            passed.insert(Configuration {
+                timeout_ms,
+                has_batcher: row.contains("with a batcher"),
+                ..AS_IT_IS
+            });
+        }
+        passed
+    }
+
+    /// Iterates over the numbers that follow `words`, each with the text after it.
+    fn timeouts_after(&self, words: &'static str) -> impl Iterator<Item = (Option<u64>, &str)> {
+        self.text.split(words).skip(1).filter_map(|rest| {
+            let (number, rest) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit())?);
+            Some((Some(number.parse().ok()?), rest))
+        })
+    }
+}
