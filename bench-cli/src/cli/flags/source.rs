@@ -2,26 +2,23 @@
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
-use bench_sweep::analysis;
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::spec::Parameter;
+use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::description::Build;
 use bench_sweep::spec::description::Description;
 use bench_sweep::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::spec::parameter::NO_BATCH_TIMEOUT;
-use bench_sweep::spec::{Limits, SweepSpec};
-use bench_test::challenge::RunLimits;
 use bench_test::errln;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::{SOURCE_VARIABLE, UsageError};
 use bench_test::options::value_list::ValueList;
 use bench_test::signals;
-use bench_test::source::{Aim, Found, Timer};
 use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
+use bench_test::source::{Found, Timer};
 use std::path::Path;
-use std::time::Duration;
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]
@@ -83,8 +80,7 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     let spec =
         provisional.resolve(EngineKind::Simulated, 0).map_err(|error| UsageError::caused_by(&error))?;
     let run = spec.first_run()?;
-    let mut found =
-        Found { timer: if table.is_retry_timer { Timer::Retry } else { Timer::Batch }, notes: Vec::new() };
+    let mut found = Found::default();
     if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) {
         let is_decided = given.is_resumed && source.mentions_variable();
         let effort = if mode.is_dry_run || is_decided { Effort::ReadOnly } else { Effort::Experiment };
@@ -102,7 +98,6 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     file.node.label.get_or_insert_with(|| source.name().to_owned());
     if let Some(table) = &mut build.source {
         table.vary = source.anchors(&run.values());
-        table.is_retry_timer = found.timer == Timer::Retry;
         if found.timer == Timer::None {
             let listed =
                 file.parameters.insert(BATCH_TIMEOUT.to_owned(), ValueList(NO_BATCH_TIMEOUT.to_owned()));
@@ -127,21 +122,7 @@ fn restore_timeouts(file: &mut SpecFile, build: &mut Build, given: &Given<'_>) -
 fn find_timeout(source: &mut Source, spec: &SweepSpec, path: &Path, effort: Effort) -> anyhow::Result<Found> {
     let run = spec.first_run()?;
     let node = NodeCommand { bin: path.to_owned(), args: run.args.clone(), env: run.env.clone() };
-    let is_challenge = analysis::Conditions::of(&run.settings) == analysis::Conditions::Challenge;
-    let goals = if spec.limits.is_empty() && is_challenge { &Limits::CHALLENGES[..] } else { &spec.limits };
-    let limits: Vec<RunLimits> = goals
-        .iter()
-        .map(|&Limits { msgs_per_op, median, max, .. }| RunLimits { msgs_per_op, median, max })
-        .collect();
-    let listed = spec.outline()?.iter().filter_map(|run| run.batch_timeout).max();
-    // The search goes beyond the default timeouts.
-    let bounds = goals.iter().filter_map(Limits::timeout_bound_ms).filter(|_| spec.has_default_timeouts());
-    let longest = bounds.map(Duration::from_millis).chain(listed).max().unwrap_or_default();
-    let aim = Some(Aim { limits: &limits, longest });
-    source.find_timeout(
-        &Conditions { settings: &run.settings, node: &node, values: &run.values(), aim },
-        effort,
-    )
+    source.find_timeout(&Conditions { settings: &run.settings, node: &node, values: &run.values() }, effort)
 }
 
 /// Checks that each varied constant has values, and finds a constant for each `--param` that nothing else uses.

@@ -106,7 +106,7 @@ impl NodeArgs {
             .try_for_each(|name| source.vary_namesake(name))?;
         let mut found = Found::default();
         if unused.contains(&BATCH_TIMEOUT) && !batcher {
-            let conditions = Conditions { settings, node, values: &values, aim: None };
+            let conditions = Conditions { settings, node, values: &values };
             found = source.find_timeout(&conditions, Effort::Experiment)?;
             ensure!(found.timer != Timer::None, found.refusal());
         }

@@ -59,13 +59,13 @@ impl Source {
         all.extend(self.project.toolchain.activity().map(|_| Vec::new()));
         let mut seen = HashSet::new();
         all.retain(|edits| seen.insert(self.path(edits, false)));
-        let (bar, mut outcome) = (self.progress("building", all.len()), Ok(()));
+        let _spinner = self.progress("building");
+        let mut outcome = Ok(());
         in_parallel(
             cores().get(),
             all.iter(),
             |edits| self.built(edits, self.is_tested_in_place(edits)),
             |built| {
-                bar.inc(1);
                 outcome = built.and_then(|program| self.ensure_distinct(program));
                 outcome.is_ok()
             },
@@ -122,15 +122,15 @@ impl Source {
         Ok(program)
     }
 
-    /// Shows `steps` on a terminal, until the bar is dropped.
-    pub(super) fn progress(&self, what: &'static str, steps: usize) -> ProgressBar {
+    /// Shows a spinner on a terminal, until it is dropped.
+    pub(super) fn progress(&self, what: &'static str) -> ProgressBar {
         if self.is_quiet {
             return ProgressBar::hidden();
         }
-        let style = ProgressStyle::with_template("{spinner} {msg}: {pos}/{len} ({elapsed})")
-            .expect("the template is well-formed");
+        let style =
+            ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is well-formed");
         let bar = terminal::bars().add(
-            ProgressBar::new(steps as u64)
+            ProgressBar::new_spinner()
                 .with_style(style)
                 .with_message(what)
                 .with_finish(ProgressFinish::AndClear),

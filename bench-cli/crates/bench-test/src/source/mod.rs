@@ -35,7 +35,7 @@ use anyhow::Context as _;
 
 pub use self::cache::clean_up;
 use self::constant::Constant;
-pub use self::experiment::{Aim, Conditions, Effort, Found, Timer};
+pub use self::experiment::{Conditions, Effort, Found, Timer};
 use self::other_files::Survey;
 use self::project::Choice;
 use self::project::Project;
@@ -221,9 +221,7 @@ impl Source {
     }
 
     /// Prints which constants are varied, and then the notes.
-    pub fn announce(&self, Found { timer, notes }: &Found) {
-        let timeout =
-            if *timer == Timer::Retry { "retry timer (it delays no value)" } else { "batch timeout" };
+    pub fn announce(&self, found: &Found) {
         if self.is_quiet {
             return;
         }
@@ -232,11 +230,11 @@ impl Source {
             let place = vary.strip_prefix(&format!("{}=", varied.parameter)).unwrap_or(&vary);
             errln!(
                 "{}: {place}  {}",
-                varied.parameter.replace(BATCH_TIMEOUT, timeout),
+                varied.parameter.replace(BATCH_TIMEOUT, "batch timeout"),
                 self.code(&varied.constant, None)
             );
         }
-        notes.iter().for_each(|note| errln!("{note}"));
+        found.notes.iter().for_each(|note| errln!("{note}"));
     }
 
     /// Returns the flags that name the varied constants.

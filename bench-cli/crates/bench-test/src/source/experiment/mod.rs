@@ -2,25 +2,18 @@
 
 mod trials;
 
-use std::time::Duration;
-
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, Settings};
 
-use self::trials::{Cost, Trial, fastest_clock, measure};
+use self::trials::{Comparison, Cost, Trial, fastest_clock};
 use super::constant::{Constant, Form};
 use super::tokens::{Kind, Token, tokens};
 use super::vary::Varied;
 use super::{Source, Values};
-use crate::challenge::RunLimits;
 use crate::error::RunError;
-use crate::options::durations::milliseconds;
 use crate::options::engine::ClockKind;
 use crate::options::template::BATCH_TIMEOUT;
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use crate::options::value::Value;
-use crate::parallel::in_parallel;
-use crate::runner::Measurements;
 use crate::signals::CaughtSignals;
 
 /// Each costs a build and a run.
@@ -29,6 +22,9 @@ const MAX_CANDIDATES: usize = 16;
 const MIN_EFFECT: f64 = 0.1;
 /// The same for the variable, which is multiplied by 8.
 const MIN_EFFECT_OF_VARIABLE: f64 = 3.0 * MIN_EFFECT;
+
+/// A constant that also adds latency is more likely to batch than to retry, so its saving counts this many times.
+const WEIGHT_WITH_LATENCY: f64 = 1.5;
 
 /// A runner-up with this share of the largest effect leaves the choice to the user.
 const TIE: f64 = 0.85;
@@ -40,25 +36,14 @@ pub struct Conditions<'a> {
     pub node: &'a NodeCommand,
     /// The values of the other parameters.
     pub values: &'a Values,
-    /// If there is one, a timer that delays no value is varied only if that reaches it.
-    pub aim: Option<Aim<'a>>,
-}
-
-/// What a sweep is to reach: any of the `limits`, with a timeout up to `longest`.
-#[derive(Clone, Copy)]
-pub struct Aim<'a> {
-    pub limits: &'a [RunLimits],
-    pub longest: Duration,
 }
 
 /// What the parameter `batch_timeout` is for a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Timer {
-    /// A constant that delays values, or the variable.
+    /// A constant, or the variable.
     #[default]
     Batch,
-    /// A constant that only says when values are sent again.
-    Retry,
     None,
 }
 
@@ -68,15 +53,21 @@ pub struct Found {
     pub timer: Timer,
     /// For the user. Without a timer, they are the evidence.
     pub notes: Vec<String>,
+    /// Whether the figures of a short run of the node as it is written have been printed.
+    pub has_shown_figures: bool,
 }
 
 impl Found {
     fn batch_timer(notes: Vec<String>) -> Found {
-        Found { timer: Timer::Batch, notes }
+        Found { timer: Timer::Batch, notes, has_shown_figures: false }
     }
 
     fn no_timer(evidence: &str) -> Found {
-        Found { timer: Timer::None, notes: vec![format!("no batch timeout: {evidence}")] }
+        Found {
+            timer: Timer::None,
+            notes: vec![format!("no batch timeout: {evidence}")],
+            has_shown_figures: false,
+        }
     }
 
     /// Returns the error of a command that needs a timeout.
@@ -95,14 +86,37 @@ pub(super) struct Effect<'a> {
     change: Cost,
 }
 
+/// What the trials have shown.
+#[derive(Default)]
+struct Experiment<'a> {
+    /// The effects that are more than noise, the batch timeout's first. Empty if the node reads the variable.
+    effects: Vec<Effect<'a>>,
+    /// A note on a constant that could not be tried.
+    untried: Option<String>,
+    has_shown_figures: bool,
+}
+
 impl Effect<'_> {
     fn size(&self) -> f64 {
         self.change.size()
     }
 
-    /// A retry timeout below the round trip also saves messages when it is doubled, but delays nothing.
-    fn delays(&self) -> bool {
-        self.change.latency >= MIN_EFFECT && self.change.waiting.is_none_or(|waiting| waiting >= MIN_EFFECT)
+    fn saving(&self) -> f64 {
+        -self.change.messages
+    }
+
+    fn adds_latency(&self) -> bool {
+        self.change.latency >= MIN_EFFECT
+    }
+
+    fn weighted_saving(&self) -> f64 {
+        if self.adds_latency() { WEIGHT_WITH_LATENCY * self.saving() } else { self.saving() }
+    }
+
+    /// Returns whether nothing in the trials tells this constant from the `best` one.
+    fn is_tied_with(&self, best: &Effect<'_>) -> bool {
+        let saves_as_much = best.saving() < MIN_EFFECT || self.saving() >= TIE * best.saving();
+        self.adds_latency() == best.adds_latency() && self.size() >= TIE * best.size() && saves_as_much
     }
 
     pub fn describe(&self) -> String {
@@ -172,32 +186,26 @@ impl Source {
     }
 
     fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {
-        let (effects, untried) = self.experiment(conditions)?;
+        let Experiment { effects, untried, has_shown_figures } = self.experiment(conditions)?;
         let Some((best, others)) = effects.split_first() else {
             if self.mentions_variable() {
-                return Ok((Found::batch_timer(Vec::new()), None));
+                return Ok((Found { has_shown_figures, ..Found::batch_timer(Vec::new()) }, None));
             }
             let mut found =
                 Found::no_timer("doubling none of the node's durations changes its messages or its latency");
             found.notes.extend(untried);
-            return Ok((found, None));
+            return Ok((Found { has_shown_figures, ..found }, None));
         };
-        if !best.delays() && !self.reaches_aim(best, conditions)? {
-            let evidence = format!("{} is a retry timer, which delays no value", self.described(best));
-            return Ok((Found::no_timer(&evidence), None));
-        }
         // In real time, the timers of each launch have other phases, which can move a short run's latency by a quarter.
         let is_beyond_noise = |other: &&Effect<'_>| {
-            fastest_clock() == ClockKind::Simulated || -other.change.messages >= 2.0 * MIN_EFFECT
+            fastest_clock() == ClockKind::Simulated || other.saving() >= 2.0 * MIN_EFFECT
         };
         let notes = others
             .iter()
             .filter(is_beyond_noise)
             .map(|other| format!("also matters: --vary {}", self.described(other)))
             .collect();
-        let is_retry = !best.delays() && conditions.settings.workload.has_stable_latencies();
-        let timer = if is_retry { Timer::Retry } else { Timer::Batch };
-        Ok((Found { timer, notes }, Some(self.as_timeout(best.constant)?)))
+        Ok((Found { timer: Timer::Batch, notes, has_shown_figures }, Some(self.as_timeout(best.constant)?)))
     }
 
     fn described(&self, effect: &Effect<'_>) -> String {
@@ -215,46 +223,6 @@ impl Source {
             )));
         }
         Ok(varied)
-    }
-
-    /// Returns whether lengthening a retry timer meets limits that the node misses as it is written. Both runs have
-    /// the full length, since a short one inflates msgs/op.
-    fn reaches_aim(
-        &self,
-        Effect { constant, change }: &Effect<'_>,
-        conditions: &Conditions<'_>,
-    ) -> anyhow::Result<bool> {
-        // In other workloads, such as a counter, batching delays no operation either.
-        let Some(aim) = conditions.aim.filter(|_| conditions.settings.workload.has_stable_latencies()) else {
-            return Ok(true);
-        };
-        // Messages fall at most as the timer grows, and a short run at most doubles them. A node that is far from
-        // the limits would also take minutes for a whole run.
-        let growth = milliseconds(aim.longest) / (2.0 * constant.ms().unwrap_or_default());
-        let fewest = change.msgs_per_op / growth / 2.0;
-        if aim.limits.iter().all(|limits| limits.msgs_per_op.is_none_or(|limit| fewest >= limit)) {
-            return Ok(false);
-        }
-        let Ok(lengthened) = constant.set(&Value::Duration(aim.longest)) else { return Ok(false) };
-        let others = self.edits(conditions.values)?;
-        let programs = [self.built(&others, false)?, self.built(&[others, lengthened].concat(), false)?];
-        let run = |bin| {
-            measure(
-                &self.folder,
-                NodeCommand { bin, ..conditions.node.clone() },
-                conditions.settings.clone(),
-                None,
-            )
-        };
-        let mut runs = Vec::new();
-        in_parallel(programs.len(), programs.into_iter(), run, |measured| {
-            runs.push(measured.map(|(measured, _)| measured));
-            true
-        });
-        let meets = |run: &anyhow::Result<Measurements>, limits: &RunLimits| {
-            run.as_ref().is_ok_and(|measured| limits.finding(measured).is_none())
-        };
-        Ok(aim.limits.iter().any(|limits| !meets(&runs[0], limits) && meets(&runs[1], limits)))
     }
 
     /// Says that the batch timeout is not varied, and how to vary it too. Returns `None` if the source has no duration.
@@ -282,9 +250,8 @@ impl Source {
         })
     }
 
-    /// Returns the effects that are more than noise, the batch timeout's first, or none if the node reads the variable.
-    /// Also returns a note on a constant that could not be tried.
-    fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Vec<Effect<'_>>, Option<String>)> {
+    /// Doubles each candidate, unless the node reads the variable. Fails if the user has to choose.
+    fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<Experiment<'_>> {
         let all = self.candidates();
         let ask = |why: &str, constants: &[&Constant]| {
             UsageError::new(format!("{why}; name the batch timeout:{}", self.list(BATCH_TIMEOUT, constants)))
@@ -293,15 +260,16 @@ impl Source {
         let is_mentioned = self.mentions_variable();
         if is_mentioned {
             // Far apart, since a node may not batch at all at the shorter one.
-            let changes = self.changes(&[Trial::Variable(100), Trial::Variable(800)], conditions, clock)?;
+            let changes =
+                self.compare(Trial::Variable(100), &[Trial::Variable(800)], conditions, clock)?.changes;
             if changes[0].as_ref().ok().is_none_or(|change| change.size() >= MIN_EFFECT_OF_VARIABLE) {
-                return Ok((Vec::new(), None));
+                return Ok(Experiment::default());
             }
         }
         ensure!(all.len() <= MAX_CANDIDATES, ask("the node has too many durations to try each", &all));
-        let trials: Vec<Trial<'_>> =
-            [Trial::AsWritten].into_iter().chain(all.iter().copied().map(Trial::Doubled)).collect();
-        let changes = self.changes(&trials, conditions, clock)?;
+        let trials: Vec<Trial<'_>> = all.iter().copied().map(Trial::Doubled).collect();
+        let Comparison { changes, has_shown_figures } =
+            self.compare(Trial::AsWritten, &trials, conditions, clock)?;
         let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
             Some(Effect { constant, change: *change.as_ref().ok()? })
         };
@@ -309,16 +277,23 @@ impl Source {
         let untried = all.iter().zip(changes).find_map(|(constant, change)| {
             Some(format!("`{}` could not be doubled: {:#}", self.code(constant, None), change.err()?))
         });
-        let Some(best) = effects.first() else { return Ok((effects, untried)) };
-        let tied = effects
-            .iter()
-            .filter(|other| other.delays() == best.delays() && other.size() >= TIE * best.size());
-        let tied: Vec<&Constant> = tied.map(|effect| effect.constant).collect();
-        ensure!(
-            tied.len() == 1 || (!best.delays() && conditions.settings.workload.has_stable_latencies()),
-            ask("several durations matter about equally (repeat --vary to give them the same values)", &tied)
-        );
-        Ok((effects, untried))
+        if let Some(best) = effects.first() {
+            let tied: Vec<&Constant> = effects
+                .iter()
+                .filter(|other| other.is_tied_with(best))
+                .map(|effect| effect.constant)
+                .collect();
+            // Where latency is measured and does not rise, the choice costs nothing, so either constant will do.
+            let is_free = !best.adds_latency() && conditions.settings.workload.has_stable_latencies();
+            ensure!(
+                tied.len() == 1 || is_free,
+                ask(
+                    "several durations matter about equally (repeat --vary to give them the same values)",
+                    &tied
+                )
+            );
+        }
+        Ok(Experiment { effects, untried, has_shown_figures })
     }
 }
 
@@ -327,6 +302,10 @@ fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
     // In real time, each launch shifts the timers differently, even with one seed.
     let least = if clock == ClockKind::Real { 2.0 * MIN_EFFECT } else { MIN_EFFECT };
     effects.retain(|effect| effect.size() >= least);
-    effects.sort_by(|a, b| b.delays().cmp(&a.delays()).then(b.size().total_cmp(&a.size())));
+    if effects.iter().any(|effect| effect.saving() >= least) {
+        effects.sort_by(|a, b| b.weighted_saving().total_cmp(&a.weighted_saving()));
+    } else {
+        effects.sort_by(|a, b| b.size().total_cmp(&a.size()));
+    }
     effects
 }

@@ -1,28 +1,41 @@
 //! Builds and runs the variants of a node that the experiment compares.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, ScopedJoinHandle};
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
+use bench_harness::checker::set_full::Quantiles;
 use bench_harness::results::Plots;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 
 use super::Conditions;
 use crate::config::{TestConfig, Verbosity};
+use crate::errln;
 use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
 use crate::parallel::{cores, in_parallel};
-use crate::routes::{self, Routes};
 use crate::runner::{Measurements, RunControl, execute, probe};
 use crate::signals;
-use crate::source::Source;
 use crate::source::builds::unreached;
 use crate::source::constant::Constant;
-use crate::source::tree;
+use crate::source::{Edit, Source, tree};
 
-/// The longest time of operations, and of the recovery after them.
-const PHASE: Duration = Duration::from_secs(4);
+/// The time of operations in a short trial, and of the recovery after them.
+const OPERATIONS: Duration = Duration::from_secs(3);
+const RECOVERY: Duration = Duration::from_secs(2);
+
+/// A trial's operations should last this many periods of the doubled constant.
+const PERIODS: f64 = 3.0;
+
+/// A long trial lasts at most this many short ones. Most constants that would need more are deadlines, which never expire.
+const MAX_STRETCH: f64 = 4.0;
+const MAX_STRETCH_IN_REAL_TIME: f64 = 2.5;
+
+/// A long trial lowers the rate to cost no more than a short one, but keeps this many operations per second to batch.
+const MIN_RATE: f64 = 25.0;
 
 /// In real time, nodes mostly wait.
 const REAL_RUNS_PER_CORE: usize = 2;
@@ -30,18 +43,22 @@ const REAL_RUNS_PER_CORE: usize = 2;
 /// Added to latencies, so that a change from 1 ms to 2 ms is no effect.
 const LATENCY_FLOOR_MS: f64 = 20.0;
 
-/// The logarithms of msgs/op, of the stable latency, and of the time that values wait in nodes, in one run.
+/// How msgs/op and the stable latency differ between two runs, as logarithms of ratios.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Cost {
     pub messages: f64,
     pub latency: f64,
-    /// `None` if values cannot be followed.
-    pub waiting: Option<f64>,
-    /// Also in a change, this is the msgs/op of the later run itself.
-    pub msgs_per_op: f64,
 }
 
 impl Cost {
+    fn between(before: &Figures, after: &Figures) -> Cost {
+        let latencies = before.log_latency().zip(after.log_latency());
+        Cost {
+            messages: after.log_messages() - before.log_messages(),
+            latency: latencies.map_or(0.0, |(before, after)| after - before),
+        }
+    }
+
     /// Batching trades messages for latency, so changes in the other direction do not count.
     pub fn size(self) -> f64 {
         (-self.messages).max(0.0) + self.latency.max(0.0)
@@ -57,77 +74,190 @@ pub(super) enum Trial<'a> {
     Variable(u32),
 }
 
+impl Trial<'_> {
+    /// Returns how many times as long as a short trial this one should last.
+    fn stretch(&self) -> f64 {
+        let Trial::Doubled(constant) = self else { return 1.0 };
+        let doubled_seconds = 2.0 * constant.ms().unwrap_or_default() / 1e3;
+        (PERIODS * doubled_seconds / OPERATIONS.as_secs_f64()).max(1.0)
+    }
+
+    fn is_long(&self) -> bool {
+        self.stretch() > 1.0
+    }
+}
+
+/// What one trial has measured.
+struct Figures {
+    msgs_per_op: f64,
+    latencies: Option<Quantiles>,
+}
+
+impl Figures {
+    fn log_messages(&self) -> f64 {
+        self.msgs_per_op.max(1e-3).ln()
+    }
+
+    fn log_latency(&self) -> Option<f64> {
+        let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
+        self.latencies.map(|latencies| f64::midpoint(log(latencies.median), log(latencies.p95)))
+    }
+
+    fn describe(&self) -> String {
+        let latencies = self.latencies.map(|ms| format!(", median {} ms, max {} ms", ms.median, ms.max));
+        format!("{:.2} msgs/op{}", self.msgs_per_op, latencies.unwrap_or_default())
+    }
+}
+
+/// The result of [`Source::compare`].
+pub(super) struct Comparison {
+    /// One for each variant.
+    pub changes: Vec<anyhow::Result<Cost>>,
+    pub has_shown_figures: bool,
+}
+
+/// A trial with the settings of its run.
+type Planned<'a> = (Trial<'a>, &'a Settings);
+
+/// A trial whose build has ended.
+enum Job<'scope> {
+    Running(ScopedJoinHandle<'scope, anyhow::Result<Figures>>),
+    Waiting(anyhow::Result<NodeCommand>),
+}
+
 impl Source {
-    /// Returns how each later one of `trials` differs from the first, which must not fail.
-    pub(super) fn changes(
+    /// Returns how each of the `variants` differs from the `baseline`, which must not fail.
+    ///
+    /// Long constants are compared with a second, long run of the baseline, so that the other trials stay short.
+    pub(super) fn compare(
         &self,
-        trials: &[Trial<'_>],
+        baseline: Trial<'_>,
+        variants: &[Trial<'_>],
         conditions: &Conditions<'_>,
         clock: ClockKind,
-    ) -> anyhow::Result<Vec<anyhow::Result<Cost>>> {
-        let (others, bar) =
-            (self.edits(conditions.values)?, self.progress("finding the batch timeout", 2 * trials.len()));
-        let base = self.built(&others, false)?;
-        let build = |trial: &Trial<'_>| {
-            let mut node = NodeCommand { bin: base.clone(), ..conditions.node.clone() };
-            let ms = if let Trial::Variable(ms) = trial {
-                Some(*ms)
-            } else {
-                self.mentions_variable().then_some(100)
-            };
-            if let Some(ms) = ms {
-                node.env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
-                node.env.push((BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
-            }
-            if let Trial::Doubled(constant) = trial {
-                node.bin = self.built(&[others.clone(), constant.doubled()?].concat(), false)?;
-                ensure!(
-                    self.checksum(&base).is_none_or(|same| self.checksum(&node.bin) != Some(same)),
-                    unreached("that constant")
-                );
-            }
-            Ok(node)
-        };
-        // All builds come first, so that none disturbs a run in real time.
-        let (mut nodes, mut costs) = (Vec::new(), Vec::<anyhow::Result<Cost>>::new());
-        in_parallel(cores().get(), trials.iter(), build, |node| {
-            bar.inc(1);
-            nodes.push(node);
-            !signals::has_arrived()
-        });
-        if clock == ClockKind::Real {
-            probe::warm_up(nodes.iter().flatten(), &node_names(conditions.settings.node_count));
+    ) -> anyhow::Result<Comparison> {
+        let stretch = variants.iter().map(Trial::stretch).fold(1.0, f64::max);
+        let short = short_settings(conditions.settings);
+        let long = long_settings(&short, stretch, clock);
+        let mut plan = vec![(baseline, &short)];
+        plan.extend(variants.iter().map(|&trial| (trial, if trial.is_long() { &long } else { &short })));
+        if variants.iter().any(Trial::is_long) {
+            plan.push((baseline, &long));
         }
-        let jobs = cores().get() * if clock == ClockKind::Real { REAL_RUNS_PER_CORE } else { 1 };
-        in_parallel(
-            jobs,
-            nodes.into_iter(),
-            |node| self.cost(node?, conditions.settings, clock),
-            |cost| {
-                bar.inc(1);
-                costs.push(cost);
-                costs[0].is_ok() && !signals::has_arrived()
-            },
-        );
-        drop(bar);
-        ensure!(!signals::has_arrived(), "interrupted");
-        let first = match costs.remove(0) {
-            Ok(first) => first,
+        let edits = self.edits(conditions.values)?;
+        let has_shown_figures = matches!(baseline, Trial::AsWritten) && edits.is_empty() && !self.is_quiet;
+        let mut results = self.run_trials(&plan, &edits, conditions, clock, has_shown_figures)?.into_iter();
+        let short_baseline = match results.next().context("no trial has run")? {
+            Ok(figures) => figures,
             Err(error) => {
                 return match error.downcast_ref() {
-                    Some(RunError::NotSimulated(_)) => self.changes(trials, conditions, ClockKind::Real),
-                    Some(_) => Err(self.blame(error, build(&trials[0])?, conditions, clock)),
-                    None => Err(error),
+                    Some(RunError::NotSimulated(_)) => {
+                        self.compare(baseline, variants, conditions, ClockKind::Real)
+                    }
+                    // A copy of the files causes no storm.
+                    Some(RunError::Limit { .. }) | None => Err(error),
+                    Some(_) => {
+                        Err(self.blame(error, self.node(baseline, &edits, conditions)?, &short, clock))
+                    }
                 };
             }
         };
-        let change = |cost: Cost| Cost {
-            messages: cost.messages - first.messages,
-            latency: cost.latency - first.latency,
-            msgs_per_op: cost.msgs_per_op,
-            waiting: cost.waiting.zip(first.waiting).map(|(after, before)| after - before),
+        let measured: Vec<_> = results.by_ref().take(variants.len()).collect();
+        let long_baseline = results.next();
+        let changes = variants.iter().zip(measured).map(|(trial, figures)| match &long_baseline {
+            Some(Ok(before)) if trial.is_long() => Ok(Cost::between(before, &figures?)),
+            Some(Err(error)) if trial.is_long() => Err(anyhow!("the node failed in a longer run: {error:#}")),
+            _ => Ok(Cost::between(&short_baseline, &figures?)),
+        });
+        Ok(Comparison { changes: changes.collect(), has_shown_figures })
+    }
+
+    /// Builds and runs the trials of `plan`. If the first fails, its error is the only result.
+    fn run_trials(
+        &self,
+        plan: &[Planned<'_>],
+        edits: &[Edit],
+        conditions: &Conditions<'_>,
+        clock: ClockKind,
+        shows_figures: bool,
+    ) -> anyhow::Result<Vec<anyhow::Result<Figures>>> {
+        let _spinner = self.progress("finding the batch timeout");
+        let (first_trial, first_settings) = plan[0];
+        let first_node = self.node(first_trial, edits, conditions)?;
+        let has_first_failed = AtomicBool::new(false);
+        let should_go_on = || !has_first_failed.load(Ordering::Relaxed) && !signals::has_arrived();
+        let run_first = || {
+            let result = self.figures(first_node.clone(), first_settings, clock);
+            match &result {
+                Ok(figures) if shows_figures => errln!("as written, in a short run: {}", figures.describe()),
+                Ok(_) => {}
+                Err(_) => has_first_failed.store(true, Ordering::Relaxed),
+            }
+            result
         };
-        Ok(costs.into_iter().map(|cost| cost.map(change)).collect())
+        let mut results = Vec::new();
+        thread::scope(|scope| {
+            // Builds would disturb a run in real time, but not a simulated one.
+            let early_start = (clock == ClockKind::Simulated).then(|| scope.spawn(run_first));
+            let mut nodes = Vec::new();
+            in_parallel(
+                cores().get(),
+                plan[1..].iter().take_while(|_| should_go_on()),
+                |(trial, _)| self.node(*trial, edits, conditions),
+                |node| {
+                    nodes.push(node);
+                    true
+                },
+            );
+            let mut concurrent_runs = cores().get();
+            if clock == ClockKind::Real {
+                let names = node_names(conditions.settings.node_count);
+                probe::warm_up(std::iter::once(&first_node).chain(nodes.iter().flatten()), &names);
+                concurrent_runs *= REAL_RUNS_PER_CORE;
+            }
+            // As a job, the first trial takes up one of the concurrent runs.
+            let first = Job::Running(early_start.unwrap_or_else(|| scope.spawn(run_first)));
+            let others = nodes.into_iter().map(Job::Waiting).take_while(|_| should_go_on());
+            in_parallel(
+                concurrent_runs,
+                std::iter::once(first).chain(others).zip(plan),
+                |(job, (_, settings))| match job {
+                    Job::Running(run) => run.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+                    Job::Waiting(node) => self.figures(node?, settings, clock),
+                },
+                |figures| {
+                    results.push(figures);
+                    should_go_on()
+                },
+            );
+        });
+        ensure!(!signals::has_arrived(), "interrupted");
+        Ok(results)
+    }
+
+    /// Builds the node of a trial. `edits` are those of the other parameters.
+    fn node(
+        &self,
+        trial: Trial<'_>,
+        edits: &[Edit],
+        conditions: &Conditions<'_>,
+    ) -> anyhow::Result<NodeCommand> {
+        let base = self.built(edits, false)?;
+        let mut node = NodeCommand { bin: base.clone(), ..conditions.node.clone() };
+        let ms =
+            if let Trial::Variable(ms) = trial { Some(ms) } else { self.mentions_variable().then_some(100) };
+        if let Some(ms) = ms {
+            node.env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
+            node.env.push((BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
+        }
+        if let Trial::Doubled(constant) = trial {
+            node.bin = self.built(&[edits.to_vec(), constant.doubled()?].concat(), false)?;
+            ensure!(
+                self.checksum(&base).is_none_or(|same| self.checksum(&node.bin) != Some(same)),
+                unreached("that constant")
+            );
+        }
+        Ok(node)
     }
 
     /// Says whether the node, or only its copy, has caused the `error` of the first trial.
@@ -135,7 +265,7 @@ impl Source {
         &self,
         error: anyhow::Error,
         node: NodeCommand,
-        conditions: &Conditions<'_>,
+        settings: &Settings,
         clock: ClockKind,
     ) -> anyhow::Error {
         const WAY_ON: &str = "let it read BATCH_TIMEOUT_MS, and give only --bin";
@@ -150,9 +280,7 @@ impl Source {
                 error
             };
         }
-        match self
-            .built(&[], true)
-            .and_then(|bin| self.cost(NodeCommand { bin, ..node }, conditions.settings, clock))
+        match self.built(&[], true).and_then(|bin| self.figures(NodeCommand { bin, ..node }, settings, clock))
         {
             Err(in_place) => in_place.context("the node failed as it is written"),
             Ok(_) if !self.varied.is_empty() => {
@@ -164,28 +292,36 @@ impl Source {
         }
     }
 
-    fn cost(&self, node: NodeCommand, settings: &Settings, clock: ClockKind) -> anyhow::Result<Cost> {
-        // Without faults, retry timeouts matter little.
-        let settings = Settings {
-            workload: settings.workload,
-            node_count: settings.node_count,
-            concurrency: settings.concurrency,
-            rate: settings.rate,
-            latency: settings.latency,
-            topology: settings.topology,
-            time_limit: settings.time_limit.min(PHASE),
-            recovery: settings.recovery.min(PHASE),
-            ..Settings::default()
-        };
-        let (measured, routes) = measure(&self.folder, node, settings, Some(clock))?;
-        let messages = measured.msgs_per_op().context("the node was sent no operation")?;
-        let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
-        let latency = measured
-            .stable_latencies
-            .map_or(0.0, |latencies| f64::midpoint(log(latencies.median), log(latencies.p95)));
-        let waiting = routes
-            .map(|routes| log(routes.median.waited_ms + routes.slowest.cost.waited_ms + routes.last_wait_ms));
-        Ok(Cost { messages: messages.max(1e-3).ln(), latency, waiting, msgs_per_op: messages })
+    fn figures(&self, node: NodeCommand, settings: &Settings, clock: ClockKind) -> anyhow::Result<Figures> {
+        let measured = measure(&self.folder, node, settings.clone(), clock)?;
+        let msgs_per_op = measured.msgs_per_op().context("the node was sent no operation")?;
+        Ok(Figures { msgs_per_op, latencies: measured.stable_latencies })
+    }
+}
+
+/// Returns the settings of a short trial. It has no faults, so that retry timeouts matter little.
+fn short_settings(settings: &Settings) -> Settings {
+    Settings {
+        workload: settings.workload,
+        node_count: settings.node_count,
+        concurrency: settings.concurrency,
+        rate: settings.rate,
+        latency: settings.latency,
+        topology: settings.topology,
+        time_limit: settings.time_limit.min(OPERATIONS),
+        recovery: settings.recovery.min(RECOVERY),
+        ..Settings::default()
+    }
+}
+
+/// Returns the settings of a trial that should last `stretch` times as long as a short one.
+fn long_settings(short: &Settings, stretch: f64, clock: ClockKind) -> Settings {
+    let stretch = stretch.min(if clock == ClockKind::Real { MAX_STRETCH_IN_REAL_TIME } else { MAX_STRETCH });
+    Settings {
+        rate: (short.rate / stretch).max(MIN_RATE).min(short.rate),
+        time_limit: OPERATIONS.mul_f64(stretch),
+        recovery: RECOVERY.mul_f64(stretch),
+        ..short.clone()
     }
 }
 
@@ -193,20 +329,20 @@ pub(super) fn fastest_clock() -> ClockKind {
     if probe::can_simulate().is_ok() { ClockKind::Simulated } else { ClockKind::Real }
 }
 
-/// Executes a run beside the folder of the `builds`. Without a `clock`, it takes whichever the node can have.
-pub(super) fn measure(
+/// Executes a run beside the folder of the `builds`.
+fn measure(
     builds: &Path,
     node: NodeCommand,
     settings: Settings,
-    clock: Option<ClockKind>,
-) -> anyhow::Result<(Measurements, Option<Routes>)> {
+    clock: ClockKind,
+) -> anyhow::Result<Measurements> {
     let mut folder = tempfile::Builder::new().prefix("trial-").tempdir_in(tree::parent(builds))?;
     let config = TestConfig {
         names: node_names(settings.node_count),
         settings,
         node,
         seed: 1,
-        clock: clock.unwrap_or_else(fastest_clock),
+        clock,
         max_operations: None,
         output_kill: None,
         directory: folder.path().to_owned(),
@@ -215,13 +351,11 @@ pub(super) fn measure(
     };
     let run = execute(
         &config,
-        &RunControl { keeps_clock: clock.is_some(), is_disposable: true, ..RunControl::default() },
+        &RunControl { keeps_clock: true, is_disposable: true, ..RunControl::default() },
         &mut |_| (),
     );
     // The error names a log.
     folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
-    let result = run.result?;
-    let routes =
-        routes::exist_in(&result.history).then(|| routes::follow(&result.history, &result.journal).ok());
-    Ok((run.measurements, routes.flatten()))
+    run.result?;
+    Ok(run.measurements)
 }
