@@ -139,9 +139,7 @@ fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     program(&bin, &text);
     let (output, _) = start_test(&bin, &["--node-count", "1", "--time-limit", "600"]).finish();
     assert_eq!(output.status.code(), Some(253), "{}", stdout(&output));
-    assert!(
-        stdout(&output).contains("this runner cannot continue: node n0 wrote a line of more than 128 MiB")
-    );
+    assert!(stdout(&output).contains("though real Maelstrom may: node n0 wrote a line of more than 128 MiB"));
     let (output, folder) = start_sweep_for(&bin, "600s").finish();
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let row = row(&folder);

@@ -37,7 +37,7 @@ pub enum RunError {
         tail: Box<OutputTail>,
     },
     /// The run exceeds a limit of this runner that Maelstrom does not have.
-    #[error("this runner cannot continue: {what}; real Maelstrom may")]
+    #[error("this runner cannot continue, though real Maelstrom may: {what}")]
     Limit {
         /// A description of the exceeded limit.
         what: String,

@@ -15,5 +15,7 @@ mod protocol;
 mod run_page;
 mod simulated_time;
 mod start_date;
+#[cfg(simulated)]
+mod storms;
 mod verdict;
 mod workloads;

@@ -9,7 +9,7 @@
 //!  run ──► driver ──► nodes ──► process        starts nodes, reads and writes their pipes
 //!            ├──► wire ──► bench_harness::run  turns their lines into messages
 //!            ├──► store::{log, journal}        records events and messages
-//!            └──► signals, flood, message_storm, lateness
+//!            └──► signals, flood, forwarding, message_storm, budget, lateness
 //!  run ──► attempt                             gives the nodes a machine and a folder, and starts again
 //!  run ──► examined ──► explain                collects the evidence for the judge
 //!  run ──► files ──► store                     writes history, results and findings
@@ -18,12 +18,15 @@
 //! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
 
 mod attempt;
+#[doc(hidden)]
+pub mod budget;
 mod clock;
 mod control;
 mod driver;
 mod examined;
 mod files;
 pub mod flood;
+mod forwarding;
 #[doc(hidden)]
 pub mod hold;
 pub mod lateness;

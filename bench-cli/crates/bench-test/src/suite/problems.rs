@@ -11,7 +11,7 @@ use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
 
 use crate::config::TestConfig;
-use crate::judge::Cause;
+use crate::judge::{Cause, Class};
 use crate::options::batcher;
 use crate::runner::ExecutedRun;
 
@@ -62,6 +62,9 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
     let of_findings = run.evidence.findings.iter().filter_map(|finding| match finding.cause {
         Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
         Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
+        Cause::FewOperations if finding.class == Class::Warning => {
+            Some(format!("WARN The run is incomplete: {}.", finding.sentence))
+        }
         // More clients would not help a run that the machine has starved.
         Cause::FewOperations
             if result.validity == Validity::Valid && run.evidence.findings.has(&Cause::BusyMachine) =>

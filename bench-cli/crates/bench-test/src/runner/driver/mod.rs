@@ -34,9 +34,11 @@ use simtime::Schedule;
 pub(super) use self::liveness::Liveness;
 pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
+use super::budget::{self, Cut};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::flood::FloodGuard;
+use super::forwarding::ForwardingGuard;
 use super::hold;
 use super::lateness::Lateness;
 use super::message_storm;
@@ -74,6 +76,7 @@ pub(super) struct DriverStats {
     /// The nodes that answered `init` twice in a row.
     pub(super) repeated_inits: BTreeSet<NodeId>,
     pub(super) breaches: Vec<(NodeId, Breach)>,
+    pub(super) cut: Option<Cut>,
 }
 
 /// Drives a whole run, and kills all nodes before returning.
@@ -93,12 +96,18 @@ pub(super) fn drive(
     if let Some(plan) = &control.plan {
         driver.run.set_plan(Plan::clone(plan));
     }
+    driver.max_messages = budget::max_messages(&spec.directory);
     driver.prepare_data_folder()?;
     testbed.machine.include(control.dependencies());
     testbed.machine.disable(control.has(PlanOption::BlockingStdin).then_some(simtime::Shortcut::GoStdin));
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
+    if crate::signals::has_arrived() {
+        let messages = driver.run.message_counts().servers.sent;
+        budget::report_interruption(&spec.directory, messages, driver.run.history());
+    }
+    let cut = driver.cut;
     recording.injections = driver.injections();
     driver.drain_stderr(driver.names.nodes());
     let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
@@ -133,6 +142,7 @@ pub(super) fn drive(
         liveness,
         repeated_inits,
         breaches,
+        cut,
     })
 }
 
@@ -204,6 +214,10 @@ struct Driver<'a> {
     lateness: Vec<Duration>,
     journal: Journal,
     flood: FloodGuard,
+    forwarding: ForwardingGuard<'a>,
+    /// The number of messages between nodes at which a sweep wants the clients to stop.
+    max_messages: Option<u64>,
+    cut: Option<Cut>,
     log: &'a mut Log,
     /// When each node last answered `init`.
     initialised: Vec<Option<Time>>,
@@ -253,6 +267,9 @@ impl<'a> Driver<'a> {
             // Record the nodes' stderr for the run's HTML page, unless the run is part of a sweep.
             journal: Journal::new(!crate::process::orphans::is_marked()),
             flood: FloodGuard::new(count),
+            forwarding: ForwardingGuard::new(spec),
+            max_messages: None,
+            cut: None,
             log,
             initialised: vec![None; count],
             repeated_inits: BTreeSet::new(),
@@ -295,6 +312,9 @@ impl<'a> Driver<'a> {
                 self.launch(node)?;
             }
             let now = self.now();
+            if let Some(set_up) = set_up {
+                self.enforce_budget(now, start + set_up);
+            }
             self.run.handle_timeout(now);
             let begins = set_up.is_none() && *self.run.phase() == RunPhase::Main;
             if begins {
@@ -339,6 +359,16 @@ impl<'a> Driver<'a> {
         Ok(set_up.unwrap_or_default())
     }
 
+    /// Stops the clients, whose first operation was at `begin`, once the nodes have sent all messages of their budget.
+    fn enforce_budget(&mut self, now: Time, begin: Time) {
+        let Some(max_messages) = self.max_messages else { return };
+        let messages = self.run.message_counts().servers.sent;
+        if messages >= max_messages && self.cut.is_none() && *self.run.phase() == RunPhase::Main {
+            self.cut = Some(Cut { after: now.saturating_since(begin), messages });
+            self.run.cut_short(now);
+        }
+    }
+
     /// Waits until the harness's next deadline or `limit` is reached, or until a node's pipe is ready. Then
     /// flushes the input and reads the output of each ready node. May return early in real time.
     fn wait(&mut self, limit: Time) -> Result<(), RunError> {
@@ -349,13 +379,17 @@ impl<'a> Driver<'a> {
         if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
             return Err(io::Error::new(io::ErrorKind::TimedOut, "the run has reached its deadline").into());
         }
+        let counts = self.run.message_counts();
+        let sent = counts.servers.sent + self.flood.batched();
+        // An operation has two events, unless it is pending.
+        let operations = self.run.history().events().len() as u64 / 2;
+        self.forwarding.check(sent, operations, &self.journal)?;
         if let Clock::Simulated(_) = self.clock {
             self.log.heartbeat(self.now());
-            let counts = self.run.message_counts();
             let busiest = || self.names.of(self.flood.busiest(&self.names));
             message_storm::ensure_no_storm(
                 self.spec.names.len(),
-                counts.servers.sent + self.flood.batched(),
+                sent,
                 counts.request_delays.count,
                 self.now().saturating_since(Time::ZERO),
                 busiest,

@@ -1,0 +1,122 @@
+//! Nodes that send too much: storms are named early, and a sweep can cut a run short.
+
+use std::fs;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use bench_test::judge::{Findings, Policy, judge};
+use bench_test::process::orphans;
+use bench_test::runner::budget;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixture_node, kill, stderr, stdout};
+
+const STORM: &str = "the node forwards values that it has already seen";
+
+fn command(place: &Place, habit: &str, flags: &str) -> Command {
+    let line = format!("test -w broadcast --seed 1 --node-args {habit} {flags}");
+    let mut command = place.bench(&line.split(' ').collect::<Vec<_>>());
+    command.arg("--bin").arg(fixture_node("workloads/repeats.py"));
+    command
+}
+
+/// Marks the run as that of a sweep.
+fn marked(mut command: Command, place: &Place) -> Command {
+    command.env(orphans::VARIABLE, format!("test {}", place.path("").display()));
+    command
+}
+
+/// Returns whether the run passed, and its output on one line.
+fn run(mut command: Command) -> (bool, String) {
+    let output = command.output().unwrap();
+    let said = stdout(&output) + &stderr(&output);
+    (output.status.success(), said.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[test]
+fn a_node_that_forwards_every_copy_is_told_so() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for (habit, flags) in [
+        ("storm", "--latency 100"),
+        ("storm", "--latency 0"),
+        ("numbered", "--latency 100"),
+        ("storm", "--latency 100 --batcher --batch-timeout 20"),
+    ] {
+        let (has_passed, said) =
+            run(command(&Place::new(), habit, &format!("--node-count 6 --rate 10 {flags}")));
+        assert!(!has_passed && said.contains(STORM), "{habit} {flags}: {said}");
+        assert!(said.contains("the same message") && said.contains("first receives it"), "{said}");
+    }
+}
+
+#[test]
+fn correct_nodes_that_repeat_messages_are_no_storm() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for (habit, flags) in [
+        ("ticker", "--latency 0"),
+        ("ticker", "--latency 10 --batcher --batch-timeout 100"),
+        ("retries", "--latency 100 --nemesis partition --nemesis-interval 0.3"),
+        ("retries", "--latency 50 --batcher --batch-timeout 100"),
+        ("backlog", "--latency 0"),
+        ("backlog", "--latency 100"),
+    ] {
+        let flags = format!("--node-count 4 --rate 10 --time-limit 1 --recovery 1 {flags}");
+        let (has_passed, said) = run(command(&Place::new(), habit, &flags));
+        assert!(has_passed, "{habit} {flags}: {said}");
+    }
+}
+
+#[test]
+fn only_a_sweeps_run_stops_at_its_budget_and_is_still_checked() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let test =
+        || command(&place, "once", "--node-count 4 --rate 50 --time-limit 4 --recovery 1 --latency 100");
+    let history = || fs::read_to_string(place.path("store/latest/history.edn")).unwrap();
+    assert!(run(test()).0);
+    let whole = history();
+
+    fs::write(place.path(budget::FILE), "200\n").unwrap();
+    assert!(run(test()).0 && history() == whole);
+
+    let (has_passed, said) = run(marked(test(), &place));
+    assert!(has_passed && history().len() < whole.len() / 2 && history().contains(":final? true"), "{said}");
+    let findings = Findings::read(&place.path("store/latest")).unwrap();
+    let validity = Some(bench_harness::checker::Validity::Valid);
+    let judgement =
+        judge(&bench_test::judge::Evidence { findings, validity, ..Default::default() }, Policy::SWEEP);
+    let warnings: Vec<&str> = judgement.reservations().map(|finding| finding.sentence.as_str()).collect();
+    assert_eq!((warnings.len(), judgement.findings().len()), (1, 1), "{said}");
+    assert!(
+        warnings[0].starts_with("it was cut short after ") && warnings[0].contains(" of 4 s, since its 20")
+    );
+
+    fs::write(place.path(budget::FILE), "1000000\n").unwrap();
+    assert!(run(marked(test(), &place)).0 && history() == whole);
+}
+
+#[test]
+fn an_interrupted_run_tells_its_sweep_how_far_it_got() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let mut test = marked(command(&place, "once", "--node-count 2 --time-limit 1000"), &place);
+    let mut child = test.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let deadline = Instant::now() + Duration::from_secs(30);
+    let log = place.path("store/current/jepsen.log");
+    while !fs::read_to_string(&log).is_ok_and(|log| log.contains(":invoke")) && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    kill("INT", &child.id().to_string());
+    child.wait().unwrap();
+    let line = fs::read_to_string(place.path(budget::INTERRUPTED_FILE)).unwrap();
+    assert!(line.starts_with("its nodes had sent ") && line.ends_with(" operations\n"), "{line}");
+    assert!(!line.contains(" 0 operations"), "{line}");
+}
