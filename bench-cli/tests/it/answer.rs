@@ -4,7 +4,6 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
-use std::time::Duration;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, kill, records};
@@ -31,24 +30,11 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
     }
     let place = flood("", "");
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2");
-    let mut command = place.bench(&sweep.split(' ').collect::<Vec<_>>());
-    let mut first = command
-        .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    while !place.path("out/answer/search").exists() && first.try_wait().unwrap().is_none() {
-        std::thread::sleep(Duration::from_millis(2));
-    }
-    kill("INT", &first.id().to_string());
-    let first = first.wait_with_output().unwrap();
-    assert_eq!(first.status.code(), Some(130), "{}", crate::common::stderr(&first));
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
-    assert!(
-        read("summary.md").contains("This answer is unfinished. Missing: the search with its fresh runs")
-    );
-    let grid = [read("sweep.csv"), read("fits.csv")];
+    let (status, said) = interrupt_at(&place, &sweep, "The other runs are for the plots");
+    assert_eq!(status, Some(130), "{said}");
+    assert!(read("summary.md").contains("runs of the listed values"));
+    let first_patch = read("best.patch");
 
     let said = unwrapped(&says(&place, &sweep, 0, "\n    git apply out/best.patch\n"));
     let answer = &said[said.find(": use ").expect(&said)..said.find(" git apply").unwrap()];
@@ -65,14 +51,15 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
             .any(|row| row.contains(&format!("| {ms} |")) && row.ends_with("passed ★ |"))
     );
     assert!(read("best.patch").contains(&format!("+const flushEvery = {ms} * time")));
-    assert_eq!([read("sweep.csv"), read("fits.csv")], grid);
+    assert_eq!(read("best.patch"), first_patch);
+    assert_eq!(records(&place.path("out")).len(), 14);
     assert!(read("summary.md").contains(answer) && read("report.html").contains("git apply out/best.patch"));
 
-    let searched = records(&place.path("out/answer/search"));
+    let fresh = records(&place.path("out/answer/search/check-1"));
     for command in [&sweep, "plot out -o fit.svg", "confirm out --runs 2"] {
         assert!(unwrapped(&says(&place, command, 0, "best.patch")).contains(answer), "{command}");
     }
-    assert_eq!(records(&place.path("out/answer/search")), searched);
+    assert_eq!(records(&place.path("out/answer/search/check-1")), fresh);
     assert!(fs::read_to_string(place.path("fit.svg")).unwrap().contains("run of the search"));
 
     says(
@@ -148,10 +135,25 @@ fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
     let place = flood("", "");
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2 --no-plots")
         .replace("--vary flushEvery ", "");
-    for sign in ["building: go build", "[1/", "search: try", "check: 1", "check: with partitions"] {
+    for sign in ["building: go build", "[1/", "search: try", "check: 1", "The other runs"] {
         let (status, said) = interrupt_at(&place, &sweep, sign);
         assert!(status == Some(130) && said.contains("interrupted"), "{sign}: {status:?}\n{said}");
         assert!(said.contains("to resume") || !place.path("out/sweep.csv").exists(), "{sign}: {said}");
     }
     assert!(!says(&place, &sweep, 0, "git apply out/best.patch").contains("unfinished"));
+}
+
+#[test]
+fn answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = flood("", "");
+    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --no-plots");
+    let said = says(&place, &format!("{sweep} --answer-only --fail-if unmet"), 0, "git apply out/best.patch");
+    assert!(!said.contains("unfinished"), "{said}");
+    assert_eq!(records(&place.path("out")).len(), 1);
+    assert!(!says(&place, "plot out --fail-if unmet", 0, "git apply out/best.patch").contains("unfinished"));
+    says(&place, &sweep, 0, "git apply out/best.patch");
+    assert_eq!(records(&place.path("out")).len(), 21);
 }

@@ -65,7 +65,7 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
 }
 
 #[test]
-fn a_forecast_measures_no_default_timeout_beyond_the_first_that_is_too_slow() {
+fn the_line_of_a_forecast_has_three_timeouts() {
     if !has(Tool::Go) {
         return;
     }
@@ -75,7 +75,7 @@ fn a_forecast_measures_no_default_timeout_beyond_the_first_that_is_too_slow() {
     says(&place, &sweep, 0, "With a batcher in front");
     let batched = records(&place.path("out/answer/batcher"));
     let timeouts: BTreeSet<u64> = batched.iter().filter_map(|record| record.run.batch_timeout_ms()).collect();
-    assert_eq!(timeouts, [50, 100, 150, 300].into());
+    assert!(timeouts.len() == 3 && timeouts.iter().all(|ms| *ms < 300), "{timeouts:?}");
     assert!(!says(&place, &sweep, 0, "With a batcher in front").contains("unfinished"));
     assert_eq!(records(&place.path("out/answer/batcher")), batched);
 }
@@ -93,7 +93,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
     let slow = says(&place, &sweep(far), 0, "Forecast with --topology tree4");
     assert_says(&slow, &["It needs fewer hops"]);
     assert!(!place.path("out/answer/batcher").exists());
-    assert_eq!(records(&place.path("out/answer/tree4")).len(), 3);
+    assert_eq!(records(&place.path("out/answer/tree4")).len(), 2);
     for no_advice in ["--topology grid", "--batch-timeout none"] {
         assert!(!says(&place, &sweep(&format!("{far} {no_advice}")), 0, "as it is").contains("Forecast"));
     }
@@ -113,17 +113,14 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
 }
 
 #[test]
-fn a_retry_timer_is_called_so_and_varied_only_if_that_reaches_the_limits() {
+fn a_retry_timer_is_varied_like_any_other() {
     let place = Place::new();
     fs::copy(fixture_node("source/retry.py"), place.path("node.py")).unwrap();
-    let sweep = |limit: u32| {
-        format!(
-            "sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op {limit} --out {limit}"
-        )
-    };
-    let passing = says(&place, &sweep(30), 0, "is a retry timer, which delays no value");
-    assert!(!passing.contains("git apply"), "{passing}");
-    assert_says(&says(&place, &sweep(4), 0, "git apply"), &["use 400 ms for the retry timer"]);
+    let sweep =
+        format!("sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out");
+    let said = says(&place, &sweep, 0, "git apply");
+    assert_says(&said, &["RESEND_SECONDS", "at 400 ms passes"]);
+    assert!(!said.contains("delays no value"), "two timeouts are too few to show that: {said}");
 
     let test = "test -w broadcast --source . --node-count 2 --latency 10 --rate 20 --time-limit 1 --recovery 2 --no-plots";
     let said = says(&place, &format!("{test} --batcher --batch-timeout 200"), 0, "WARN");

@@ -3,11 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
-use bench_sweep::campaign::answer::Freedom;
-use bench_sweep::campaign::answer::Reach;
+use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
-use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
+use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile};
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
@@ -326,13 +325,24 @@ impl DescriptionArgs {
         Ok(spec)
     }
 
-    /// Returns what the runs after the grid of `spec` may vary.
-    pub(crate) fn freedom(&self, spec: &SweepSpec, node: &KeptNode, settings: &SettingsArgs) -> Freedom {
+    /// Returns what a sweep of `spec` may choose. A new one from `--spec` repeats all its runs.
+    pub(crate) fn freedom(
+        &self,
+        spec: &SweepSpec,
+        node: &KeptNode,
+        settings: &SettingsArgs,
+        is_resumed: bool,
+    ) -> Freedom {
         let is_default = |ValueList(timeouts): &ValueList| timeouts == DEFAULT_BATCH_TIMEOUTS;
         let has_defaults = spec.has_default_timeouts() || node.batcher_timeouts().is_some_and(is_default);
-        let reach =
-            if self.batch_timeout.is_none() && has_defaults { Reach::AnyTimeout } else { Reach::Listed };
-        Freedom { reach, of_topology: !settings.given.contains_key("topology") }
+        Freedom {
+            of_timeouts: self.batch_timeout.is_none() && has_defaults,
+            of_runs: self.repetitions.is_none()
+                && spec.grid.repetitions == DEFAULT_REPETITIONS
+                && (self.spec.is_none() || is_resumed),
+            of_topology: !settings.given.contains_key("topology"),
+            skips_rest: false,
+        }
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.

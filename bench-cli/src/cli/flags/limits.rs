@@ -1,6 +1,7 @@
 //! The flags that set limits on messages and latency.
 
-use bench_sweep::analysis::conclusions::default_limits;
+use bench_harness::settings::Settings;
+use bench_sweep::analysis::conclusions::default_limits_at;
 use bench_sweep::analysis::conditions::Conditions;
 use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
@@ -64,12 +65,21 @@ impl LimitArgs {
 
     /// Like [`LimitArgs::for_runs`], with the `stored` limits in place of a spec's.
     pub(crate) fn over(&self, stored: &[Limits], records: &[RunRecord]) -> Vec<Limits> {
+        self.at(stored, records.iter().map(RunRecord::settings))
+    }
+
+    /// Like [`LimitArgs::for_runs`], before any run of `spec` is made.
+    pub(crate) fn for_spec(&self, spec: &SweepSpec) -> anyhow::Result<Vec<Limits>> {
+        Ok(self.at(&spec.limits, spec.runs()?.iter().map(|run| &run.settings)))
+    }
+
+    fn at<'a>(&self, stored: &[Limits], settings: impl Iterator<Item = &'a Settings> + Clone) -> Vec<Limits> {
         let limits = match Goal::overlaid(stored, &self.given()) {
             _ if self.are_off => Vec::new(),
             named if !named.is_empty() => named,
-            _ => default_limits(records).to_vec(),
+            _ => default_limits_at(settings.clone()).to_vec(),
         };
-        limits.into_iter().map(|limits| limits.at(records.iter().map(RunRecord::settings))).collect()
+        limits.into_iter().map(|limits| limits.at(settings.clone())).collect()
     }
 }
 

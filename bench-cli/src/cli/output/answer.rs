@@ -10,7 +10,7 @@ use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer;
 use bench_test::options::shell;
 use bench_test::output::wrap;
-use bench_test::{errln, out, outln};
+use bench_test::{errln, out};
 
 use super::{artifacts, invocation, width};
 
@@ -42,25 +42,38 @@ pub(crate) fn write_patches(conclusions: &Conclusions<'_>, folder: &Path) -> any
     Ok(())
 }
 
+/// Removes the patches of an answer that was withdrawn.
+pub(crate) fn remove_patches(conclusions: &Conclusions<'_>, folder: &Path) -> anyhow::Result<()> {
+    if conclusions.runs().patch_base.is_some() { artifacts::remove_patches(folder) } else { Ok(()) }
+}
+
 pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) {
+    out!("{}", text(lines, conclusions, folder));
+}
+
+pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) -> String {
+    let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
+    let mut text = String::new();
     for line in lines {
-        match line {
-            Line::Prose(text) => out!("{}", wrap::wrapped(text, width())),
-            Line::Command(command) => outln!("    {}", invocation::as_typed(command, None)),
-            Line::Patch(name) => outln!("    {}", apply_command(name, conclusions, folder)),
-            Line::Confirm => outln!("    {}", invocation::as_typed(&confirm_command(folder), None)),
+        let command = match line {
+            Line::Prose(prose) => {
+                text += &wrap::wrapped(prose, width());
+                continue;
+            }
+            Line::Command(command) => invocation::as_typed(command, None),
+            Line::Patch(name) => apply_command(name, conclusions, folder),
+            Line::Confirm => invocation::as_typed(&confirm_command(Path::new(&argument)), start.as_deref()),
             Line::Repeat(flags) => {
-                let (folder, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
-                let command = repeat_command(Path::new(&folder), flags);
-                outln!("    {}", invocation::as_typed(&command, start.as_deref()));
+                invocation::as_typed(&repeat_command(Path::new(&argument), flags), start.as_deref())
             }
-            Line::Resume(flags) => {
-                let (folder, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
-                let command = resume_command(conclusions, Path::new(&folder), flags);
-                outln!("    {}", invocation::as_typed(&command, start.as_deref()));
-            }
-        }
+            Line::Resume(flags) => invocation::as_typed(
+                &resume_command(conclusions, Path::new(&argument), flags),
+                start.as_deref(),
+            ),
+        };
+        text += &format!("    {command}\n");
     }
+    text
 }
 
 fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> String {

@@ -26,19 +26,23 @@ pub(crate) struct LiveReport {
     directory: PathBuf,
     limits: LimitArgs,
     /// The total number of runs in the sweep.
-    pub(crate) planned: usize,
+    planned: usize,
     next: Option<Instant>,
 }
 
 impl LiveReport {
-    pub(crate) fn new(directory: &Path, limits: &LimitArgs) -> LiveReport {
-        LiveReport { directory: directory.to_owned(), limits: limits.clone(), planned: 0, next: None }
+    pub(crate) fn new(directory: &Path, limits: &LimitArgs, planned: usize) -> LiveReport {
+        LiveReport { directory: directory.to_owned(), limits: limits.clone(), planned, next: None }
     }
 
     /// Rewrites the report after a run has finished, unless the last update was too recent.
     pub(crate) fn update(&mut self) -> anyhow::Result<()> {
         let began = Instant::now();
         if self.next.is_some_and(|next| began < next) {
+            return Ok(());
+        }
+        // The runs for the answer may precede the first row.
+        if self.directory.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() == 0) {
             return Ok(());
         }
         self.next = Some(began + MIN_INTERVAL);
@@ -59,7 +63,7 @@ impl LiveReport {
                 limits: &limits,
             },
             pictures: &[],
-            progress: Some(RunsDone { done: records.len(), planned: self.planned }),
+            progress: Some(RunsDone { done: records.len(), planned: self.planned.max(records.len()) }),
         };
         let page = html::report::render(&report, &conclude(&runs, report.sweep.view(FitRange::ALL)), None);
         self.next = Some(began + MIN_INTERVAL.max(MIN_INTERVAL_FACTOR * began.elapsed()));

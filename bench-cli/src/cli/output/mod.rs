@@ -2,10 +2,12 @@
 
 pub(crate) mod answer;
 pub mod artifacts;
+mod estimate;
 pub mod files;
 pub mod invocation;
 pub mod live;
 pub mod progress;
+pub(crate) mod results;
 mod ticker;
 
 use std::path::{Component, Path, PathBuf};

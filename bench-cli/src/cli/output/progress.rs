@@ -1,19 +1,24 @@
 //! The progress of a sweep: bars on a terminal, plain lines elsewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::io::IsTerminal as _;
-use std::time::Duration;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::plan::Wave;
+use bench_sweep::analysis::runs::Length;
 use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use bench_sweep::engine::Phase;
 use bench_sweep::record::RunRecord;
 use bench_test::errln;
 use bench_test::output::terminal;
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
 use super::artifacts;
+use super::estimate::{Estimate, time_left};
 use super::live::LiveReport;
 use super::ticker::Ticker;
 use crate::cli::flags::display::Detail;
@@ -39,8 +44,13 @@ pub struct Screen {
     overlapped: BTreeMap<usize, Duration>,
     /// Whether to withhold time estimates until a run has finished.
     needs_measurement: bool,
-    /// Whether the runs follow a grid, whose plan has been announced.
-    follows_grid: bool,
+    /// Present if the waves belong to one plan, whose bar outlasts them.
+    whole: Option<Estimate>,
+    /// What the runs of this wave are for.
+    stage: String,
+    wave_size: usize,
+    /// When the last run is expected to end.
+    end: Arc<Mutex<Option<Instant>>>,
     /// Whether the cost of a run has been printed. Later waves follow the costs of their own runs without a word.
     has_shown_cost: bool,
 }
@@ -60,7 +70,10 @@ impl Screen {
             finished: BTreeSet::new(),
             overlapped: BTreeMap::new(),
             needs_measurement: false,
-            follows_grid: false,
+            whole: None,
+            stage: String::new(),
+            wave_size: 0,
+            end: Arc::default(),
             has_shown_cost: false,
         }
     }
@@ -76,9 +89,26 @@ impl Screen {
         Screen { ticker: has_ticker.then(Ticker::new), ..self }
     }
 
-    /// Like [`Screen::in_rounds`], for the few runs that follow a grid.
-    pub(crate) fn after_grid(self) -> Screen {
-        Screen { follows_grid: true, begun: true, ..self.in_rounds() }
+    /// Makes the next wave a part of one plan, which has a single bar. `runs_after` of the `full` length are to follow.
+    pub(crate) fn expect(&mut self, wave: Option<&Wave>, runs_after: usize, full: Length) {
+        self.whole.get_or_insert_with(|| Estimate::new(full)).expect(wave, runs_after);
+        let note = wave.map(|wave| wave.note.as_str()).unwrap_or_default();
+        if self.has_bars() {
+            self.stage = note.to_owned();
+        } else if !note.is_empty() {
+            self.note(note);
+        }
+    }
+
+    /// Returns whether a run that is ok leaves no line of its own.
+    pub(crate) fn hides_runs(&self) -> bool {
+        self.has_bars() && self.detail == Detail::Runs
+    }
+
+    /// Removes the bar of the whole plan.
+    pub(crate) fn finish(&mut self) {
+        self.sweep.finish_and_clear();
+        terminal::bars().remove(&self.sweep);
     }
 
     /// Withholds time estimates until a run has finished. In simulated time, the duration of a run depends on
@@ -113,24 +143,40 @@ impl Screen {
         if plan.replaced {
             artifacts::remove(plan.directory)?;
         }
-        if !(self.follows_grid || self.begun && self.ticker.is_some()) {
+        let is_first = !std::mem::replace(&mut self.begun, true);
+        if is_first || self.ticker.is_none() && self.whole.is_none() {
             self.announce(plan);
-        }
-        self.begun = true;
-        if let Some(live) = &mut self.live {
-            live.planned = plan.done + plan.runs;
         }
         self.jobs = plan.jobs.now.unwrap_or(plan.jobs.most).get();
         self.spent = Duration::ZERO;
         self.finished.clear();
-        let left = self.estimate(plan).map(|left| format!(", about {left} left")).unwrap_or_default();
-        self.sweep = ProgressBar::hidden().with_style(sweep_style()).with_message(left);
-        self.sweep.set_length(plan.runs as u64);
-        if self.has_bars() {
-            self.sweep = terminal::bars().add(self.sweep.clone());
-            self.sweep.enable_steady_tick(Duration::from_millis(500));
+        self.wave_size = plan.runs;
+        if is_first || self.whole.is_none() {
+            self.sweep = ProgressBar::hidden().with_style(sweep_style(self.end.clone()));
+            if self.has_bars() {
+                self.sweep = terminal::bars().add(self.sweep.clone());
+                self.sweep.enable_steady_tick(Duration::from_millis(500));
+            }
         }
+        let stage = if self.stage.is_empty() { String::new() } else { format!("{}: ", self.stage) };
+        self.sweep.set_prefix(stage);
+        self.sweep.set_length(self.sweep.position() + (plan.runs + self.runs_after()) as u64);
+        let modelled = (!self.needs_measurement || plan.done > 0).then_some(plan.expected);
+        let left = match &self.whole {
+            Some(whole) => whole.time_left(&[], plan.runs, self.jobs, modelled),
+            None => modelled.map(|_| plan.duration()),
+        };
+        self.set_time_left(left);
         Ok(())
+    }
+
+    fn runs_after(&self) -> usize {
+        self.whole.as_ref().map_or(0, Estimate::runs_after)
+    }
+
+    fn set_time_left(&self, left: Option<Duration>) {
+        *self.end.lock().unwrap_or_else(PoisonError::into_inner) =
+            left.and_then(|left| Instant::now().checked_add(left));
     }
 
     /// Prints how many runs are about to start, and their estimated duration.
@@ -141,6 +187,11 @@ impl Screen {
             let all = if done == 1 { "the only run is".to_owned() } else { format!("all {done} runs are") };
             self.note(&format!("{all} done already, in {directory}; --force starts over"));
             return;
+        }
+        let after = self.runs_after();
+        if after > 0 {
+            let jobs = describe_parallelism(jobs, runs + after);
+            return self.note(&format!("about {}, {jobs}; into {directory}", count(runs + after, "run")));
         }
         if done > 0 {
             self.note(&format!("{done} of {} runs {} done already", done + runs, are(done)));
@@ -185,22 +236,36 @@ impl Screen {
         self.finished.insert(index);
         let name = self.remove(index).map(|bar| bar.prefix()).unwrap_or_default();
         self.sweep.inc(1);
-        let (done, all) = (self.sweep.position(), self.sweep.length().unwrap_or_default());
+        let (done, all) = (self.finished.len(), self.wave_size);
         let seconds = record.measured.duration.as_secs_f64();
         self.needs_measurement = false;
         let running: Vec<Duration> = self.runs.values().map(ProgressBar::elapsed).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
-        let left = time_left(each, &running, all.saturating_sub(done) as usize, self.jobs);
-        self.sweep.set_message(format!(", about {} left", rounded(left)));
+        let unfinished = all.saturating_sub(done);
+        let left = match &mut self.whole {
+            Some(whole) => {
+                whole.count(record);
+                whole.time_left(&running, unfinished, self.jobs, Some(each)).unwrap_or_default()
+            }
+            None => time_left(each, &running, unfinished, self.jobs),
+        };
+        self.set_time_left(Some(left));
         // Omit the estimate if it is under a second, or if the bar already shows it.
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
         let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
         let (start, timing) = (format!("[{done}/{all}] {name}"), format!(" ({seconds:.0} s{left})"));
-        let line = result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX));
-        let is_on_bar = self.has_bars() && self.detail == Detail::Runs;
+        // A short run may only have lacked time.
+        let is_excused =
+            record.has_lost_values() && self.whole.as_ref().is_some_and(|whole| whole.is_short(record));
+        let line = if is_excused {
+            format!("{start}: values were still missing at its early end")
+        } else {
+            result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX))
+        };
+        let is_on_bar = self.hides_runs();
         match &mut self.ticker {
             Some(ticker) if !record.is_ok() => ticker.keep(&line),
-            None if !(record.is_ok() && is_on_bar) => self.note(&line),
+            None if !((record.is_ok() || is_excused) && is_on_bar) => self.note(&line),
             _ => {}
         }
         // A failed update is not fatal: the final report is written when the sweep ends.
@@ -242,34 +307,31 @@ impl Observer for Screen {
                         format!("this machine was too busy: {jobs} at a time; late runs are repeated")
                     }
                 };
-                if self.sweep.length() > Some(1) {
+                if self.wave_size > 1 {
                     self.on(Event::Noted(&note))?;
                 }
             }
             Event::Completed(index, record) => self.completed(index, record),
             Event::Abandoned(index) => drop(self.remove(index)),
-            Event::Ended => {
-                self.sweep.finish_and_clear();
-                terminal::bars().remove(&self.sweep);
-            }
+            Event::Ended if self.whole.is_some() => {}
+            Event::Ended => self.finish(),
         }
         Ok(())
     }
 }
 
-/// Estimates the time until `unfinished` runs are done, if each takes `each` and `jobs` run in parallel.
-///
-/// `running` holds the elapsed times of the runs in progress. The other runs are assumed to start in batches
-/// of `jobs`, and a smaller last batch takes as long as a full one.
-fn time_left(each: Duration, running: &[Duration], unfinished: usize, jobs: usize) -> Duration {
-    let waves = unfinished.saturating_sub(running.len()).div_ceil(jobs.max(1));
-    let of_running: Duration = running.iter().map(|elapsed| each.saturating_sub(*elapsed)).sum();
-    each.mul_f64(waves as f64) + of_running.div_f64(running.len().max(1) as f64)
-}
-
-fn sweep_style() -> ProgressStyle {
-    ProgressStyle::with_template("{pos}/{len} runs [{wide_bar}] {elapsed} so far{msg}")
+/// Styles the overall bar. Its estimate counts down to `end`, and goes away once that has passed.
+fn sweep_style(end: Arc<Mutex<Option<Instant>>>) -> ProgressStyle {
+    let left = move |_: &ProgressState, text: &mut dyn fmt::Write| {
+        let end = *end.lock().unwrap_or_else(PoisonError::into_inner);
+        let left = end.map(|end| end.saturating_duration_since(Instant::now()));
+        if let Some(left) = left.filter(|left| *left >= Duration::from_secs(1)) {
+            let _ = write!(text, ", about {} left", rounded(left));
+        }
+    };
+    ProgressStyle::with_template("{prefix}{pos}/{len} runs [{wide_bar}] {elapsed} so far{left}")
         .expect("the template is well-formed")
+        .with_key("left", left)
         .progress_chars("=> ")
 }
 
@@ -316,18 +378,6 @@ pub fn rounded(duration: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_last_wave_takes_as_long_as_a_full_one() {
-        let seconds = Duration::from_secs;
-        let left = |running: &[u64], unfinished, jobs| {
-            let running: Vec<Duration> = running.iter().copied().map(seconds).collect();
-            time_left(seconds(30), &running, unfinished, jobs).as_secs()
-        };
-        assert_eq!([left(&[], 1, 8), left(&[], 9, 8), left(&[], 3, 1)], [30, 60, 90]);
-        assert_eq!([left(&[10, 20], 2, 8), left(&[40], 1, 8), left(&[], 0, 8)], [15, 0, 0]);
-        assert_eq!(left(&[15, 15], 6, 3), 75);
-    }
 
     #[test]
     fn a_result_fits_80_columns() {

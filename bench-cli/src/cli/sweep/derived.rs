@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, Runs};
+use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::description::Build;
 use bench_sweep::spec::{RunSpec, SweepSpec};
@@ -42,8 +42,9 @@ pub(crate) fn measure_derived(
     )?;
     runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
-    let chosen = chosen.map_or(Runs::All, Runs::Chosen);
-    let ended = measure(spec, chosen, &options, &mut Screen::new(runs.detail()), &commands)?.sweep;
+    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands, |screen| {
+        sweep::run_chosen(spec, chosen, &options, screen)
+    })?;
     if ended.stopped {
         match out {
             Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),

@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
-use bench_sweep::campaign::answer::Question;
-use bench_sweep::campaign::sweep::{End, Ended, Options, folder};
+use bench_sweep::analysis::plan::{Abridged, Freedom};
+use bench_sweep::campaign::answer;
+use bench_sweep::campaign::sweep::{self, End, Ended, Options, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
-use bench_test::errln;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
 
+use super::narration::Narration;
 use super::shard::ShardChoice;
 use super::{SweepArgs, done};
 use crate::cli::flags::description::{Request, Resumed};
@@ -33,6 +34,7 @@ pub(super) struct LocalSweep {
     whole: PathBuf,
     /// Why the engine was chosen.
     engine_reason: String,
+    is_resumed: bool,
 }
 
 impl LocalSweep {
@@ -48,6 +50,7 @@ impl LocalSweep {
             args.runs.verbosity.quiet,
         )?;
         let resumed = Resumed::read(&[&directory, &whole], existing)?;
+        let is_resumed = resumed.description.is_some();
         let Request { description, node, engine_reason, rebuild } = args
             .description
             .request(&args.settings, &args.limits, &args.build, resumed, args.runs.mode(args.dry_run))?
@@ -68,7 +71,14 @@ impl LocalSweep {
             no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
         }
         let commands = Commands::new(std::env::args_os(), &whole);
-        Ok(LocalSweep { spec, options: Options { shard, ..options }, commands, whole, engine_reason })
+        Ok(LocalSweep {
+            spec,
+            options: Options { shard, ..options },
+            commands,
+            whole,
+            engine_reason,
+            is_resumed,
+        })
     }
 
     /// Prints the engine and the sample, and returns the screen for the sweep's progress.
@@ -88,18 +98,48 @@ impl LocalSweep {
         match self.options.shard {
             // Rewriting a live report after each run would load a shared file system.
             Some(_) => screen,
-            None => screen.with_report(LiveReport::new(&self.options.directory, &args.limits)),
+            None => screen.with_report(LiveReport::new(
+                &self.options.directory,
+                &args.limits,
+                self.spec.run_count(),
+            )),
         }
     }
 
-    /// Prints the tables, and writes the plots and reports, however the sweep has ended. Returns whether the user
-    /// has interrupted the runs after the grid.
+    /// Makes the runs. Also returns why listed ones were left out, if some were.
+    pub fn execute(
+        &self,
+        args: &SweepArgs,
+        screen: &mut Screen,
+    ) -> anyhow::Result<(Ended, Option<Abridged>)> {
+        let LocalSweep { spec, options, .. } = self;
+        if options.shard.is_some() {
+            let sweep = sweep::run(spec, options, screen)?;
+            let end = if sweep.stopped { End::Interrupted } else { End::Finished };
+            return Ok((Ended { sweep, end }, None));
+        }
+        sweep::validate(spec, options)?;
+        let freedom = Freedom {
+            skips_rest: args.answer_only,
+            ..args.description.freedom(spec, &options.kept_node, &args.settings, self.is_resumed)
+        };
+        let question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
+        if args.answer_only && !question.may_skip_runs() {
+            no_effect::warn(
+                "--answer-only",
+                "unless --source or --batcher has one series, with a limit on latency",
+            );
+        }
+        answer::run(&question, options, &mut Narration::new(screen, &question, &options.directory))
+    }
+
+    /// Prints the tables, and writes the plots and reports, however the sweep has ended.
     pub fn report(
         &self,
         args: &SweepArgs,
         Ended { sweep, end }: &Ended,
         screen: &Screen,
-    ) -> anyhow::Result<bool> {
+    ) -> anyhow::Result<()> {
         let directory = &self.options.directory;
         if let Some(shard) = self.options.shard {
             // A shard has too few runs for plots, and many shards would be drawing at once.
@@ -111,41 +151,8 @@ impl LocalSweep {
             ));
         } else if self.options.stop.current() != Stop::Now && !sweep.records.is_empty() {
             let limits = if let End::Futile(_) = end { &LimitArgs::none() } else { &args.limits };
-            let reports = Reports { limits, ..args.reports(directory) };
-            let question = Question {
-                grid: sweep,
-                limits: &limits.for_runs(&sweep.records, Some(&sweep.spec)),
-                options: &self.options,
-            };
-            question.store_patches()?;
-            if matches!(end, End::Interrupted) && question.needs_runs() {
-                question.note_progress(false)?;
-            }
-            if matches!(end, End::Finished) && question.needs_runs() {
-                return self.answer(args, question, reports);
-            }
-            reports.publish_with_size(sweep, Some(&self.options))?;
+            Reports { limits, ..args.reports(directory) }.publish_with_size(sweep, Some(&self.options))?;
         }
-        Ok(false)
-    }
-
-    /// Goes on from the grid to the answer, and publishes both. Returns whether that was interrupted.
-    fn answer(&self, args: &SweepArgs, question: Question<'_>, reports: Reports<'_>) -> anyhow::Result<bool> {
-        let grid = question.grid;
-        // The runs that follow can take minutes, and the process may be killed meanwhile.
-        reports.conclude(grid, |_, write| write().map(drop))?;
-        let mut screen = Screen::new(args.runs.detail()).after_grid();
-        let freedom = args.description.freedom(&self.spec, &self.options.kept_node, &args.settings);
-        if let Err(error) = question.answer(freedom, &mut screen) {
-            // The answer names the checks that it lacks.
-            errln!("warning: the runs after the listed values have ended early: {error:#}");
-        }
-        drop(screen);
-        signals::mark_runs_finished();
-        question.store_patches()?;
-        if self.options.stop.current() != Stop::Now {
-            reports.publish_with_size(grid, Some(&self.options))?;
-        }
-        Ok(self.options.stop.current() != Stop::No)
+        Ok(())
     }
 }

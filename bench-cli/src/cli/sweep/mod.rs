@@ -3,6 +3,7 @@
 pub(super) mod derived;
 mod dry_run;
 mod local;
+mod narration;
 mod shard;
 mod slurm;
 
@@ -11,11 +12,11 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count, were};
+use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{
-    CSV_FILE, CannotResume, End, Ended, Existing, Options, Runs, StoredSweep, SweepResult,
+    CSV_FILE, CannotResume, End, Existing, Options, StoredSweep, SweepResult,
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
@@ -65,7 +66,7 @@ use super::signals::INTERRUPTED;
   bench-cli sweep --strategy tree,hub --name mine --shard 3/16
   bench-cli sweep --name mine --on slurm --shards 16 --sbatch '--time=2:00:00'
 
-With --source, the sweep varies a constant in your code, and ends with the best value as a patch. \
+With --source, the sweep varies a constant in your code. It first finds the best value and writes a patch, and then measures the listed ones. \
 Any other node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
 a directory for the node's log. If all configurations fail alike, or runs show that the node ignores a parameter, the sweep stops and \
 recommends nothing; --skip-preflight measures anyway.
@@ -105,6 +106,11 @@ pub struct SweepArgs {
     /// Repeat the failed runs of an earlier sweep in the same folder
     #[arg(long, conflicts_with = "force", hide_short_help = true)]
     retry_failed: bool,
+    /// End with the answer, and skip the runs for lines and for tree4
+    ///
+    /// It needs --source or --batcher, and the default timeouts. The same command without it adds those runs.
+    #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
+    answer_only: bool,
     /// Print what would run, and run nothing
     ///
     /// These are the commands of all runs that are not done yet, and how long they would take if that is known.
@@ -142,13 +148,21 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    let ended = measure(spec, Runs::UnlessFutile, options, &mut screen, commands)?;
-    if sweep.report(args, &ended, &screen)? {
-        errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
-        return Ok(ExitCode::from(INTERRUPTED));
+    let (ended, abridged) =
+        measure(spec, options, &mut screen, commands, |screen| sweep.execute(args, screen))?;
+    sweep.report(args, &ended, &screen)?;
+    if abridged == Some(Abridged::Fails) {
+        let resume = invocation::resume_with("--skip-preflight", directory);
+        screen.note(&format!(
+            "stopped, since the node fails as it is written; to measure all runs anyway:\n  {resume}"
+        ));
     }
     let resume = match ended.end {
         End::Finished => None,
+        End::Interrupted if ended.sweep.records.len() >= ended.sweep.planned || abridged.is_some() => {
+            errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
+            return Ok(ExitCode::from(INTERRUPTED));
+        }
         End::Interrupted => {
             let (done, csv) = (done(&ended.sweep), directory.join(CSV_FILE));
             errln!("interrupted: {done} in {}; to resume:\n  {}", csv.display(), commands.resume);
@@ -211,18 +225,18 @@ pub(super) fn undecided_status(runs: usize) -> ExitCode {
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
-pub(super) fn measure(
+pub(super) fn measure<T>(
     spec: &SweepSpec,
-    runs: Runs,
     options: &Options,
     screen: &mut Screen,
     commands: &Commands,
-) -> anyhow::Result<Ended> {
+    execute: impl FnOnce(&mut Screen) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     artifacts::ensure_no_foreign_files(&options.directory)?;
     if spec.backend() == Backend::Runner(ClockKind::Simulated) {
         screen.await_measurement();
     }
-    sweep::execute(spec, runs, options, screen).map_err(|error| {
+    execute(screen).map_err(|error| {
         if screen.has_begun() && !error.is::<CannotResume>() {
             error.context(format!("the sweep has ended early; to resume it: {}", commands.resume))
         } else {

@@ -7,7 +7,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use bench_harness::plural::count;
-use bench_sweep::campaign::answer::Question;
+use bench_sweep::analysis::SweepRuns;
+use bench_sweep::campaign::answer;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
@@ -130,7 +131,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         let warn = |warning: &str| errln!("warning: {warning}");
         merge::merge_reporting(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
     };
-    Question { grid: &ended, limits: &[], options: &options }.store_patches()?;
+    answer::store_patches(&SweepRuns::from_rows(&ended.records), &options)?;
     args.reports(&directory).publish(&ended)?;
     if ended.stopped {
         errln!(

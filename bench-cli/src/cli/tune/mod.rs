@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use bench_sweep::analysis::Metric;
-use bench_sweep::campaign::answer::Question;
+use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Budget, Searches};
 use bench_sweep::engine::Backend;
@@ -190,9 +190,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         tune::run_each(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
     let Searches { found, searched } = &searches;
     if !searched.stopped {
-        let question = Question { grid: searched, limits: &[spec.limits], options: &options };
-        question.store_patches()?;
-        question.adopt(&searches, &mut screen)?;
+        answer::adopt(&searches, spec.limits, &options, &mut screen)?;
     }
     drop(screen);
     if args.force && given.is_some() {

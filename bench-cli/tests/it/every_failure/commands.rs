@@ -4,11 +4,11 @@ use std::fs;
 use std::num::NonZeroUsize;
 use std::path::Path;
 
+use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
-use bench_sweep::campaign::answer::{Freedom, Question, Reach};
-use bench_sweep::campaign::sweep::{self, Existing, KeptNode, Options, StoredSweep};
+use bench_sweep::campaign::sweep::{self, Event, Existing, KeptNode, Observer, Options, StoredSweep};
 use bench_sweep::campaign::tune::TuneSpec;
-use bench_sweep::campaign::{confirm, tune};
+use bench_sweep::campaign::{answer, confirm, tune};
 use bench_sweep::spec::description::{Build, SourceTable};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_sweep::spec::{Limits, RunSpec, SweepSpec};
@@ -31,7 +31,7 @@ pub enum Command {
     Confirm,
 }
 
-/// A node's source, and the sweep that `--source . --challenge 3e --runs 2` makes of it.
+/// A node's source, and the sweep that `--source . --challenge 3e` makes of it, with two runs for each listed value.
 pub struct Project {
     _folder: TempDir,
     spec: SweepSpec,
@@ -94,13 +94,9 @@ impl Project {
     }
 
     fn sweep(&self, options: &Options) {
-        let grid = sweep::run(&self.spec, options, &mut ()).unwrap();
-        let question = Question { grid: &grid, limits: &LIMITS, options };
-        question.store_patches().unwrap();
-        if question.needs_runs() {
-            question.answer(Freedom { reach: Reach::AnyTimeout, of_topology: true }, &mut ()).unwrap();
-        }
-        question.store_patches().unwrap();
+        let freedom = Freedom { of_timeouts: true, of_runs: true, of_topology: true, skips_rest: false };
+        let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
+        answer::run(&question, options, &mut Strict).unwrap();
     }
 
     fn tune(&self, given: Option<&StoredSweep>, options: &Options) {
@@ -112,12 +108,24 @@ impl Project {
         };
         let searches = tune::run_each(&spec, given, options, &mut ()).unwrap();
         if !searches.searched.stopped {
-            let question = Question { grid: &searches.searched, limits: &LIMITS, options };
-            question.store_patches().unwrap();
-            question.adopt(&searches, &mut ()).unwrap();
+            answer::adopt(&searches, LIMITS[0], options, &mut ()).unwrap();
         }
     }
 }
+
+/// Fails the test on an error that a sweep only warns of.
+struct Strict;
+
+impl Observer for Strict {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        if let Event::Warned(warning) = event {
+            assert!(!warning.contains("ended early"), "{warning}");
+        }
+        Ok(())
+    }
+}
+
+impl answer::Narrator for Strict {}
 
 /// Repeats the recommended configurations in the subfolder `confirm`.
 fn confirm(options: &Options) {

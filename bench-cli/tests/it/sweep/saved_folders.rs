@@ -418,3 +418,20 @@ fn a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     assert!(!resumed.contains("[1/"), "{resumed}");
     assert!(fs::read_to_string(place.path("out/best.patch")).unwrap().ends_with(&patch));
 }
+
+/// `sweeps/forecast` was written by b8f7e861.
+#[cfg(simulated)]
+#[test]
+fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
+    use crate::source::says;
+    const ANSWER: &str = "Send each peer one message every 470 ms";
+    let place = sweep_of("forecast");
+    let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
+    assert!(shown.contains("500 ms was rejected: ") && !shown.contains("unfinished"), "{shown}");
+    if !has(Tool::Go) {
+        return;
+    }
+    fs::copy(fixtures().join("nodes/source/forward.go"), place.path("main.go")).unwrap();
+    let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
+    assert!(!resumed.contains("[1/") && !resumed.contains("unfinished"), "{resumed}");
+}

@@ -13,6 +13,7 @@ use super::no_answer::{no_answer, obstacle};
 use super::unfinished;
 use bench_sweep::analysis::conclusions::{Objection, Rejection};
 use bench_sweep::analysis::passing::Judgement;
+use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::runs::{FailureKind, Searcher};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
@@ -71,11 +72,23 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
     lines
 }
 
+/// Returns the recommendations of a sweep that goes on to measure its lines.
+pub fn so_far(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let mut answers = Vec::new();
+    for design in [conclusions].into_iter().chain(conclusions.with_batcher()) {
+        let decisions = design.decisions().map(|(_, decision)| decision);
+        answers.extend(
+            decisions.filter(|decision| is_confirmed(decision)).flat_map(|decision| lines(decision, design)),
+        );
+    }
+    answers
+}
+
 /// Returns what follows the verdicts on the node itself: the forecasts, or how to get them.
 pub(crate) fn outlook_lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = forecast::way_on(conclusions);
     lines.extend(conclusions.with_batcher().into_iter().flat_map(decided));
-    lines.extend(forecast::on_tree(conclusions.with_lines()));
+    lines.extend(forecast::on_tree(conclusions.with_batcher().unwrap_or(conclusions)));
     lines
 }
 
@@ -120,7 +133,11 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
         let why = match decision.as_it_is() {
             Some(node) => forecast::as_it_is(decision, node),
             None if has_batcher => format!("with a batcher, {}", no_answer(decision)),
-            None => no_answer(decision),
+            None => match (conclusions.runs().gaps.abridged, &decision.candidates()[0]) {
+                (Some(Abridged::Fails), node) => forecast::as_it_is(decision, node),
+                (Some(Abridged::NoBatchTimeout), node) => forecast::without_delay(decision, node),
+                _ => no_answer(decision),
+            },
         };
         let mut lines = vec![Line::Prose(format!("{title}: {why}"))];
         lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
@@ -232,9 +249,7 @@ fn choice(
     let values = values(recommended.run());
     let has_batcher = recommended.run().has_batcher();
     let advice = if has_batcher {
-        forecast::batching(decision, &values, &figures)
-    } else if conclusions.runs().is_retry_timer {
-        format!("{verb} {values} for the retry timer: {figures}")
+        forecast::batching(decision, recommended.run(), &figures)
     } else {
         format!("{verb} {values}: {figures}")
     };
@@ -243,7 +258,7 @@ fn choice(
     }
     let outlook = outlook(decision, &conclusions.by_default_axis()[0].axis);
     match decision.choice() {
-        _ if has_batcher || conclusions.runs().is_retry_timer => format!("{advice}{outlook}"),
+        _ if has_batcher => format!("{advice}{outlook}"),
         Choice::Best(cheapest) if cheapest.is(best) && !best.listed.is_empty() => {
             format!("{name} passes with the fewest messages: {figures}{outlook}")
         }
@@ -291,7 +306,7 @@ pub(crate) fn latencies(candidate: &Candidate<'_>, goal: &Goal) -> String {
 }
 
 /// Names a configuration by what the user can set, as in `640 ms, fanout 4`.
-fn values(run: &RunSpec) -> String {
+pub fn values(run: &RunSpec) -> String {
     let own = Parameter::all([run])
         .into_iter()
         .filter(|one| matches!(one, Parameter::BatchTimeout | Parameter::User(_)));

@@ -3,10 +3,12 @@
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision};
+use bench_sweep::analysis::plan::{Abridged, TIMER};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
 use bench_test::options::usage::PROGRAM;
 
-use super::answer::{Line, failures_at, latencies, medians};
+use super::answer::{Line, failures_at, latencies, medians, values};
 use super::no_answer;
 
 /// Values that wait longer than this in nodes have met a timer, and not just a busy node.
@@ -41,6 +43,14 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
     }
 }
 
+/// Returns the verdict on a node whose timer, as the probes have shown, is no batch timeout.
+pub(super) fn without_delay(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
+    format!(
+        "as it is written, the node has {}. Its timer delays no value, and no value of it reaches the limits",
+        figures(node, &decision.limits().goal())
+    )
+}
+
 fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
     let limit =
         goal.bound(MetricDef::MSGS_PER_OP).map(|limit| format!(" (limit {limit})")).unwrap_or_default();
@@ -52,7 +62,10 @@ fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
 /// Says how to go on with a node that is measured as it is, unless a forecast has done so.
 pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
-    let Some(node) = decision.as_it_is() else { return Vec::new() };
+    let has_failed = conclusions.runs().gaps.abridged == Some(Abridged::Fails);
+    let Some(node) = decision.as_it_is().or(decision.candidates().first().filter(|_| has_failed)) else {
+        return Vec::new();
+    };
     if let Some(failed) = node.failure {
         let command = conclusions.runs().test_command(&failed.run);
         return command
@@ -62,7 +75,7 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
     }
     let mut lines = Vec::new();
     if let Some(ms) =
-        decision.waited_ms().filter(|ms| *ms >= MIN_TIMER_MS && conclusions.runs().lacks_timeout)
+        decision.waited_ms().filter(|ms| *ms >= MIN_TIMER_MS && conclusions.runs().batcher_timeouts.is_some())
     {
         lines.push(Line::Prose(format!(
             "No batch timeout was found, but values wait {ms} ms in nodes. If that is a timer, name it with --vary FILE:LINE:ms."
@@ -81,12 +94,16 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
 }
 
 /// Says what to build, for a recommendation that was measured with a batcher.
-pub(super) fn batching(decision: &Decision<'_>, values: &str, figures: &str) -> String {
+pub(super) fn batching(decision: &Decision<'_>, run: &RunSpec, figures: &str) -> String {
+    let timer = run.parameters.iter().find(|(name, _)| name == TIMER).and_then(|(_, value)| value.size());
+    let parameters = run.parameters.iter().filter(|(name, _)| name != TIMER).cloned().collect();
+    let values = values(&RunSpec { parameters, ..run.clone() });
+    let timer = timer.map(|ms| format!(", and set your own timer to {ms} ms")).unwrap_or_default();
     if decision.is_too_short() {
         return format!("with a batcher at {values}, these short runs have {figures}");
     }
     format!(
-        "batching would pass. Send each peer one message every {values}, with the replies in it: {figures}"
+        "batching would pass. Send each peer one message every {values}, with the replies in it{timer}: {figures}"
     )
 }
 

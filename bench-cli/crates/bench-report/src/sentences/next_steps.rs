@@ -62,7 +62,8 @@ pub(super) fn all(
 /// configuration, or to find the best value. An unfinished answer has named its own.
 pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
     let is_flaky = conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky);
-    if is_flaky || !conclusions.missing().is_empty() {
+    let has_other_way = conclusions.with_batcher().is_some() || conclusions.runs().gaps.abridged.is_some();
+    if is_flaky || has_other_way || !conclusions.missing().is_empty() {
         return None;
     }
     let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::Missing;
+use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::RunCount;
 use bench_sweep::spec::Limits;
 use bench_test::options::shell;
@@ -21,18 +21,18 @@ pub fn lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
     }
     let flags = Limits::flags(conclusions.limits());
     let is_stored = conclusions.runs().spec.as_ref().is_some_and(|spec| Limits::flags(&spec.limits) == flags);
-    let command = match missing[..] {
+    let command = match missing {
         [Missing::Confirm(_)] => Line::Confirm,
         _ if is_stored => Line::Resume(Vec::new()),
         _ => Line::Resume(limit_flags(conclusions.limits())),
     };
-    vec![Line::Prose(format!("This answer is unfinished. Missing: {}. To resume:", names(&missing))), command]
+    vec![Line::Prose(format!("This answer is unfinished. Missing: {}. To resume:", names(missing))), command]
 }
 
 /// Says in one sentence what the sweep with this `label` lacks, for a comparison.
 pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
     let missing = conclusions.missing();
-    (!missing.is_empty()).then(|| format!("{label} is unfinished. Missing: {}.", names(&missing)))
+    (!missing.is_empty()).then(|| format!("{label} is unfinished. Missing: {}.", names(missing)))
 }
 
 pub fn confirm_command(folder: &Path) -> String {
@@ -50,7 +50,8 @@ fn name(step: Missing) -> String {
         Missing::AsWritten => "the runs of the source as it is written".to_owned(),
         Missing::Search => "the search with its fresh runs".to_owned(),
         Missing::Partitions => "the run with partitions".to_owned(),
-        Missing::Rest => "the runs after the listed values".to_owned(),
+        Missing::Tree => "the forecast for tree4".to_owned(),
+        Missing::Rest => "the runs of a forecast".to_owned(),
         Missing::Confirm(runs) => format!("{} of confirm", share(runs)),
     }
 }

@@ -33,7 +33,12 @@ impl Warning {
                 clock,
             )
         };
-        let findings: Vec<_> = records.iter().filter(|record| record.is_ok()).filter_map(finding).collect();
+        // A run that was cut short says so in its own warning.
+        let findings: Vec<_> = records
+            .iter()
+            .filter(|record| record.is_ok() && record.warning().is_none())
+            .filter_map(finding)
+            .collect();
         let (first, runs) = (findings.first()?, count(records.len(), "run"));
         let text = format!(
             "{name}: {} of {runs} fell short; in the first, {}. {}",

@@ -5,6 +5,7 @@
 //! | module | what it answers |
 //! |---|---|
 //! | [`runs`] | why each attempt was made, and what its failure means |
+//! | [`plan`] | which runs come next |
 //! | [`passing`] | whether a configuration passes |
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
 //! | [`metric_table`] | what is measured in a run |
@@ -48,6 +49,8 @@ pub mod pareto;
 pub mod parity;
 #[doc(hidden)]
 pub mod passing;
+#[doc(hidden)]
+pub mod plan;
 pub mod published;
 #[doc(hidden)]
 pub mod runs;

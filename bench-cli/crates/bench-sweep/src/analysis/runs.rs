@@ -4,14 +4,18 @@
 use std::collections::HashSet;
 use std::path::Path;
 use std::path::PathBuf;
+use std::time::Duration;
 
+use bench_harness::settings::Settings;
 use bench_test::options::usage::PROGRAM;
 use bench_test::options::value::Value;
+use bench_test::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
 use super::Goal;
+use super::plan::{Abridged, Freedom};
 use crate::record::attempts::{Replaced, RetryReason};
-use crate::record::{RunRecord, Status};
+use crate::record::{Quantile, RunRecord, Status};
 use crate::spec::run::ConfigurationId;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -23,6 +27,8 @@ pub enum Purpose {
     Grid,
     /// The values that the source has, if the grid lacks them.
     AsWritten,
+    /// A short run, which only chooses what to measure next. Its record has the settings of a full one.
+    Probe,
     /// A value between or beyond those of the grid.
     Search,
     /// A fresh run of the search's best value.
@@ -53,6 +59,34 @@ impl Design {
     pub fn on_tree(self) -> Design {
         Design { tree4: true, ..self }
     }
+
+    /// Names the design as the end of a phrase, which is empty for the node's own.
+    pub fn suffix(self) -> &'static str {
+        match (self.batcher, self.tree4) {
+            (false, false) => "",
+            (true, false) => " with a batcher",
+            (false, true) => " on tree4",
+            (true, true) => " with a batcher on tree4",
+        }
+    }
+}
+
+/// The two phases of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Length {
+    pub operations: Duration,
+    pub recovery: Duration,
+}
+
+impl Length {
+    pub fn of(settings: &Settings) -> Length {
+        Length { operations: settings.time_limit, recovery: settings.recovery }
+    }
+
+    /// Returns for how long a timer ticks, for each second of operations.
+    pub(crate) fn stretch(self) -> f64 {
+        (self.operations + self.recovery).div_duration_f64(self.operations)
+    }
 }
 
 /// One execution of a run.
@@ -64,6 +98,8 @@ pub struct Attempt<'a> {
     pub design: Design,
     /// Why a later attempt has replaced it, if one has.
     pub retried: Option<RetryReason>,
+    /// How long a probe has lasted.
+    pub length: Option<Length>,
 }
 
 /// An [`Attempt`] that owns its record.
@@ -73,6 +109,7 @@ pub struct StoredAttempt {
     pub purpose: Purpose,
     pub design: Design,
     pub retried: Option<RetryReason>,
+    pub length: Option<Length>,
 }
 
 /// An attempt that was not correct.
@@ -102,15 +139,41 @@ pub enum FailureKind {
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
 pub struct Check {
+    /// Relative to the folder of its design.
+    pub folder: PathBuf,
+    /// The runs that it has planned, all of one configuration.
+    pub spec: SweepSpec,
     pub goal: Goal,
     pub runs: Vec<RunRecord>,
-    /// Whether it has all the runs that it planned.
-    pub is_complete: bool,
+}
+
+impl Check {
+    pub fn new(folder: PathBuf, spec: SweepSpec, runs: Vec<RunRecord>) -> Check {
+        Check { folder, goal: spec.limits.first().map(Limits::goal).unwrap_or_default(), spec, runs }
+    }
+
+    pub(crate) fn folder_name(number: usize) -> String {
+        format!("check-{number}")
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.runs.len() >= self.spec.run_count()
+    }
+
+    pub(crate) fn planned(&self) -> anyhow::Result<RunSpec> {
+        self.spec.first_run()
+    }
+
+    pub(crate) fn timeout_ms(&self) -> u64 {
+        self.planned().ok().and_then(|run| run.batch_timeout_ms()).unwrap_or(0)
+    }
 }
 
 /// The fresh runs that have confirmed the winner of a search.
 #[derive(Clone, Debug)]
 pub struct Confirmation {
+    /// The [`Check::folder`] of those runs.
+    pub check: PathBuf,
     pub goal: Goal,
     /// The flags that tell this search from the others of one `tune`.
     pub scenario: String,
@@ -153,6 +216,8 @@ pub struct Gaps {
     pub may_lack_answer: bool,
     /// Present if the grid is unfinished.
     pub grid: Option<RunCount>,
+    /// Why the sweep has ended without some of its listed runs, if it has.
+    pub abridged: Option<Abridged>,
     /// Present if `confirm` is unfinished.
     pub confirm: Option<RunCount>,
     /// The command that has begun a search here, and has not ended it.
@@ -183,16 +248,22 @@ pub struct SweepRuns {
     /// Present if the sweep varies constants of a source, and so ends in a patch.
     pub patch_base: Option<PatchBase>,
     pub gaps: Gaps,
-    /// Whether `--source` has found no batch timeout, so that the grid is the node as it is written.
-    pub lacks_timeout: bool,
-    /// Whether the timeouts are those of a timer that delays no value.
-    pub is_retry_timer: bool,
+    /// The timeouts for a batcher. Present if `--source` has found no batch timeout, so that the grid is the node as it is
+    /// written.
+    pub batcher_timeouts: Option<ValueList>,
+    /// What the user left for the sweep to choose, if that is stored.
+    pub freedom: Option<Freedom>,
 }
 
 impl SweepRuns {
     /// Wraps rows that are all there is, such as those of a typed table.
     pub fn from_rows(rows: &[RunRecord]) -> SweepRuns {
         SweepRuns { grid: rows.to_vec(), ..SweepRuns::default() }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn add_row(&mut self, row: RunRecord) {
+        self.grid.push(row);
     }
 
     /// Adds the last attempts of runs that followed the grid.
@@ -203,11 +274,18 @@ impl SweepRuns {
             purpose,
             design,
             retried: None,
+            length: None,
         }));
     }
 
     pub fn add_replaced(&mut self, purpose: Purpose, Replaced { record, reason }: Replaced) {
-        self.others.push(StoredAttempt { record, purpose, design: self.design, retried: Some(reason) });
+        self.others.push(StoredAttempt {
+            record,
+            purpose,
+            design: self.design,
+            retried: Some(reason),
+            length: None,
+        });
     }
 
     /// Adds an attempt to the sweep of its design, or else to this one.
@@ -241,6 +319,26 @@ impl SweepRuns {
         &self.grid
     }
 
+    /// Returns the runs that tables and lines show: the grid, or the last check of a forecast that has no grid yet.
+    pub fn rows(&self) -> &[RunRecord] {
+        let mut checks = self.checks.iter().filter(|_| self.grid.is_empty() && self.design != Design::OWN);
+        checks.rfind(|check| !check.runs.is_empty()).map_or(&self.grid, |check| &check.runs)
+    }
+
+    /// Adds a short run of `design`, whose configuration has the `full` length.
+    pub fn add_probe(
+        &mut self,
+        mut record: RunRecord,
+        design: Design,
+        full: Length,
+        retried: Option<RetryReason>,
+    ) {
+        let length = Some(Length::of(record.settings()));
+        record.run.settings.time_limit = full.operations;
+        record.run.settings.recovery = full.recovery;
+        self.others.push(StoredAttempt { record, purpose: Purpose::Probe, design, retried, length });
+    }
+
     /// Lists the attempts of all purposes and designs.
     pub fn attempts(&self) -> Vec<Attempt<'_>> {
         let grid = self.grid.iter().map(|record| self.last_attempt(record, Purpose::Grid));
@@ -255,7 +353,7 @@ impl SweepRuns {
     }
 
     fn last_attempt<'a>(&self, record: &'a RunRecord, purpose: Purpose) -> Attempt<'a> {
-        Attempt { record, purpose, design: self.design, retried: None }
+        Attempt { record, purpose, design: self.design, retried: None, length: None }
     }
 
     /// Iterates over the last attempts of this design that are no rows.
@@ -267,8 +365,11 @@ impl SweepRuns {
     /// Returns the runs that followed the grid with its settings.
     pub fn further(&self) -> Vec<&RunRecord> {
         self.last_beside_grid()
-            .filter(|attempt| !matches!(attempt.purpose, Purpose::Partitions | Purpose::Inherited))
+            .filter(|attempt| {
+                !matches!(attempt.purpose, Purpose::Probe | Purpose::Partitions | Purpose::Inherited)
+            })
             .map(|attempt| attempt.record)
+            .filter(|record| !self.rows().as_ptr_range().contains(&std::ptr::from_ref(*record)))
             .collect()
     }
 
@@ -315,8 +416,11 @@ impl SweepRuns {
 
     /// Lists every attempt that was not correct.
     pub fn failures(&self) -> Vec<Failure<'_>> {
-        let mut failed = self.attempts();
-        failed.retain(|attempt| !attempt.record.is_ok());
+        let attempts = self.attempts();
+        let failed = attempts
+            .iter()
+            .filter(|attempt| !attempt.record.is_ok() && !attempt.may_have_lacked_time(&attempts));
+        let failed: Vec<Attempt<'_>> = failed.copied().collect();
         if failed.is_empty() {
             return Vec::new();
         }
@@ -352,14 +456,20 @@ impl SweepRuns {
 
 impl StoredAttempt {
     pub fn borrowed(&self) -> Attempt<'_> {
-        Attempt { record: &self.record, purpose: self.purpose, design: self.design, retried: self.retried }
+        Attempt {
+            record: &self.record,
+            purpose: self.purpose,
+            design: self.design,
+            retried: self.retried,
+            length: self.length,
+        }
     }
 }
 
 impl Attempt<'_> {
     pub fn stored(self) -> StoredAttempt {
-        let Attempt { record, purpose, design, retried } = self;
-        StoredAttempt { record: record.clone(), purpose, design, retried }
+        let Attempt { record, purpose, design, retried, length } = self;
+        StoredAttempt { record: record.clone(), purpose, design, retried, length }
     }
 
     /// Returns whether the attempt says something about the node as it is now.
@@ -375,6 +485,31 @@ impl Attempt<'_> {
                 self.record.is_result()
             }
         }
+    }
+
+    /// Returns whether this is a short run whose missing values may only have been on their way. They were not if
+    /// `others` show that values arrive well within its recovery. Latency grows about in proportion to the timeout.
+    fn may_have_lacked_time(self, others: &[Attempt<'_>]) -> bool {
+        const MAX_SHARE_OF_RECOVERY: f64 = 0.75;
+        let run = &self.record.run;
+        let Some(length) = self.length.filter(|length| length.recovery < run.settings.recovery) else {
+            return false;
+        };
+        let correct = others.iter().map(|other| other.record).filter(|other| other.run.is_on_line_of(run));
+        let slowest = correct.filter_map(|other| {
+            let timeouts = run.batch_timeout.zip(other.run.batch_timeout);
+            let growth = timeouts.map_or(1.0, |(here, there)| here.div_duration_f64(there).max(1.0));
+            Some((
+                (growth - 1.0, other.run.batch_timeout),
+                other.latency(Quantile::Max)?.as_secs_f64() * growth,
+            ))
+        });
+        // The nearest timeout says most.
+        let nearest =
+            slowest.min_by(|a, b| a.0.0.total_cmp(&b.0.0).then(a.0.1.cmp(&b.0.1)).then(b.1.total_cmp(&a.1)));
+        self.record.has_lost_values()
+            && nearest
+                .is_none_or(|(_, slowest)| slowest >= MAX_SHARE_OF_RECOVERY * length.recovery.as_secs_f64())
     }
 
     fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {

@@ -27,13 +27,14 @@ use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::NodeCommand;
 use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::parallel::cores;
+use bench_test::runner::SIMULATOR_REVISION;
 use tokio::sync::mpsc;
 
 use self::locate::Launcher;
 use self::programs::Programs;
 use crate::record::{Distribution, Load, Outcome, Status};
-use crate::spec::RunSpec;
 pub use crate::spec::backend::Backend;
+use crate::spec::{RunSpec, SweepSpec};
 use crate::supervise::stop::StopSignal;
 
 /// A run to execute.
@@ -144,6 +145,14 @@ impl Engine {
     /// Returns the engine's version, or an empty string if it is unknown.
     pub fn version(&self) -> &str {
         &self.version
+    }
+
+    /// Returns the version that the rows of `spec` get. A simulator of programs has a revision of its own.
+    pub(crate) fn version_of(&self, spec: &SweepSpec) -> String {
+        match spec.backend() {
+            Backend::Runner(ClockKind::Simulated) => format!("{}+sim{SIMULATOR_REVISION}", self.version),
+            _ => self.version.clone(),
+        }
     }
 
     /// Returns how this engine executes `run`.

@@ -7,6 +7,7 @@ use bench_harness::plural::count;
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::analysis::conclusions::{Candidate, Decision, Obstacle};
 use crate::analysis::passing::Judgement;
+use crate::analysis::plan::Abridged;
 use crate::analysis::{Conclusions, Threshold};
 use crate::record::columns::Cell;
 use crate::spec::names::first_names;
@@ -54,6 +55,12 @@ pub fn conditions(sweep: &GatedSweep<'_>, conditions: &[Condition], conclusions:
     let mut checks = Checks::default();
     sweep.check_progress(&mut checks);
     sweep.doubt_uneven_runs(&mut checks);
+    if sweep.runs.gaps.abridged == Some(Abridged::OnRequest) && !sweep.runs.gaps.missing_files.is_empty() {
+        checks.doubt(
+            format!("{} has neither its listed runs nor those of its answer", sweep.name),
+            [sweep.with_flags("")],
+        );
+    }
     let is_whole = checks.doubt.is_none() && !sweep.records.is_empty();
     let check = |condition: &Condition| match condition {
         Condition::Threshold(threshold) => check_threshold(sweep, threshold, is_whole, &mut checks),

@@ -6,7 +6,7 @@ use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::{Attempt, Design, Failure, FailureKind, Purpose, Searcher};
+use crate::analysis::runs::{Attempt, Design, Failure, FailureKind, Purpose};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
 use crate::spec::Names;
@@ -77,9 +77,6 @@ impl<'a> GatedSweep<'a> {
                 format!("{} is unfinished, and has not measured the source as it is written", self.name);
             checks.doubt(missing, [self.with_flags("")]);
         }
-        if self.runs.gaps.search == Some(Searcher::Tune) {
-            checks.doubt(format!("the search of {} is unfinished; resume it with tune", self.name), []);
-        }
         self.note_uncovered(checks);
         self.note_gaps(checks);
     }
@@ -129,6 +126,9 @@ impl<'a> GatedSweep<'a> {
         let gaps = &self.runs.gaps;
         if gaps.search.is_some() || gaps.confirm.is_some() {
             checks.uncovered.push("the runs that an unfinished command has yet to make".to_owned());
+        }
+        if gaps.abridged.is_some() {
+            checks.uncovered.push("the listed runs that the sweep left out".to_owned());
         }
         if !gaps.missing_files.is_empty() {
             let files: Vec<String> =

@@ -81,6 +81,7 @@ impl<'a> GatedSweep<'a> {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
             _ if tune::is_search(sweep) || runs.gaps.search == Some(Searcher::Tune) => Progress::Finished,
+            _ if runs.gaps.abridged.is_some() => Progress::Finished,
             _ => gated.progress_of(spec, extension.as_ref()).unwrap_or(Progress::Unknown { is_torn: false }),
         };
         gated
@@ -164,6 +165,9 @@ impl<'a> GatedSweep<'a> {
         let name = &self.name;
         let unmeasured = self.records.iter().filter(|record| !record.is_result()).count();
         match &self.progress {
+            _ if self.runs.gaps.search == Some(Searcher::Tune) => {
+                checks.doubt(format!("the search of {name} is unfinished; resume it with tune"), []);
+            }
             Progress::Unfinished(Unfinished { done, planned, command }) => checks.doubt(
                 format!("{name} is unfinished: {done} of {} {} done", count(*planned, "run"), are(*done)),
                 [command.clone()],

@@ -175,7 +175,8 @@ pub(crate) fn read_for(folder: &Path, records: &[RunRecord]) -> (HashMap<RunSpec
     let (latencies, routes) = (side_table::read(folder, records), side_table::read(folder, records));
     let mut distributions: HashMap<RunSpec, Distribution> = latencies.rows.into_iter().collect();
     for (run, routes) in routes.rows {
-        distributions.entry(run).and_modify(|distribution| distribution.routes = Some(Box::new(routes)));
+        distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).routes =
+            Some(Box::new(routes));
     }
     (distributions, latencies.unread + routes.unread)
 }

@@ -46,8 +46,8 @@ pub struct SourceTable {
     /// The constants that are varied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vary: Vec<Anchor>,
-    /// Whether the constant that is varied as the batch timeout delays no value.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    /// Accepted, since an earlier release wrote it, and ignored.
+    #[serde(skip_serializing)]
     pub is_retry_timer: bool,
     /// Present if the source has no batch timeout: the timeouts of the batcher, in a forecast.
     pub batcher_timeouts: Option<ValueList>,
@@ -60,7 +60,7 @@ impl Build {
             (Some(old), Some(SourceTable { bin, vary, is_retry_timer, batcher_timeouts })) => {
                 Some(SourceTable {
                     bin: bin.or(old.bin),
-                    is_retry_timer: if vary.is_empty() { old.is_retry_timer } else { is_retry_timer },
+                    is_retry_timer,
                     batcher_timeouts: batcher_timeouts.or(old.batcher_timeouts),
                     vary: if vary.is_empty() { old.vary } else { vary },
                 })

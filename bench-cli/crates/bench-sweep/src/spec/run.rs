@@ -58,6 +58,19 @@ impl RunSpec {
         }
     }
 
+    /// Returns the run's place in its grid.
+    pub(crate) fn slot(&self) -> (ConfigurationId, u32) {
+        (self.configuration(), self.repetition)
+    }
+
+    /// Returns whether the two configurations differ at most in their batch timeouts.
+    pub(crate) fn is_on_line_of(&self, other: &RunSpec) -> bool {
+        self.strategy == other.strategy
+            && self.parameters == other.parameters
+            && self.settings == other.settings
+            && self.has_batcher() == other.has_batcher()
+    }
+
     /// Returns whether the node's parameters have all of `values`, and there are any.
     pub(crate) fn has_values(&self, values: &[(String, Value)]) -> bool {
         let own = self.values();

@@ -5,16 +5,18 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use bench_harness::plural::are;
 use bench_harness::settings::{Settings, WorkloadKind};
+use bench_test::options::batcher;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::node::Node;
 use bench_test::options::setting_table::SettingDef;
 use bench_test::options::value::Value;
+use bench_test::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::limits::Limits;
 use super::names::distinct;
-use super::parameter::{Parameter, did_you_mean};
+use super::parameter::{BATCH_TIMEOUT, Parameter, did_you_mean};
 use super::run::RunSpec;
 use super::sample::{coordinates, sample};
 use super::template::{ArgsTemplate, EnvTemplate};
@@ -367,6 +369,14 @@ impl SweepSpec {
     /// Returns whether the node's arguments or environment have a placeholder for `parameter`.
     pub fn mentions(&self, parameter: &str) -> bool {
         self.args.uses(parameter) || self.env.iter().any(|variable| variable.uses(parameter))
+    }
+
+    /// Returns this sweep with a batcher in front of its node, which gets `timeouts`.
+    pub(crate) fn behind_batcher(&self, timeouts: &ValueList) -> anyhow::Result<SweepSpec> {
+        let mut batched = SweepSpec { axis: None, ..self.clone() };
+        batched.env.insert(0, batcher::template());
+        batched.grid.give(BATCH_TIMEOUT, &timeouts.0)?;
+        Ok(batched)
     }
 
     /// Returns a sweep of the same node over exactly the parameter values in `runs`.

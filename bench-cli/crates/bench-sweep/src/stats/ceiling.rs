@@ -19,6 +19,28 @@ const DEVIATIONS: f64 = 3.2;
 /// Configurations whose levels differ by up to this factor are taken to have the same noise.
 const MAX_POOLED_RATIO: f64 = 2.0;
 
+/// A slow group at one batch timeout is expected at others within this factor too.
+const MAX_GROUP_REACH: f64 = 2.0;
+
+/// Raises the ceiling of a latency whose few runs may all have been fast, to that of a neighbour with both groups.
+/// Latency falls at most in proportion to the batch timeout. `line` has indices into the other two, with their timeouts.
+pub(crate) fn allow_for_unseen_groups(
+    line: &[(usize, f64)],
+    groups: &[Option<SlowGroup>],
+    ceilings: &mut [f64],
+) {
+    let (both, single): (Vec<(usize, f64)>, Vec<(usize, f64)>) =
+        line.iter().partition(|(index, _)| groups[*index].as_ref().is_some_and(|group| group.has_faster));
+    for (index, timeout) in single {
+        for &(neighbour, its_timeout) in &both {
+            let ratio = timeout / its_timeout;
+            if (MAX_GROUP_REACH.recip()..=MAX_GROUP_REACH).contains(&ratio) {
+                ceilings[index] = ceilings[index].max(ceilings[neighbour] * ratio.min(1.0));
+            }
+        }
+    }
+}
+
 /// The slowest group among the runs of one configuration.
 #[derive(Clone, Debug)]
 pub(crate) struct SlowGroup {

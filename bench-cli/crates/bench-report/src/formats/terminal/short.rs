@@ -32,7 +32,7 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
     let mut text = String::new();
     // Beside a forecast, the answer has the figures of the node itself.
     let shown = conclusions.with_lines();
-    if conclusions.with_batcher().is_some() {
+    if shown.runs().design.batcher {
         text = wrapped("No batch timeout was found. With a batcher in front of the node:", width);
     }
     text += &table(shown, width.min(WIDEST));

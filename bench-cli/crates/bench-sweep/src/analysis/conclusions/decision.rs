@@ -10,6 +10,7 @@ use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy, remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::Judgement;
+use crate::analysis::plan::Abridged;
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
@@ -95,8 +96,9 @@ impl<'a> Decision<'a> {
             is_indifferent: best
                 .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
             // A line through the first few timeouts can be far off beyond them.
-            crossing: crossing(series, curves, &advice)
-                .filter(|(_, crossing)| crossing.is_inside || sweep.gaps.grid.is_none()),
+            crossing: crossing(series, curves, &advice).filter(|(_, crossing)| {
+                crossing.is_inside || sweep.gaps.grid.is_none() && !sweep.grid().is_empty()
+            }),
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
@@ -341,6 +343,9 @@ fn crossing(series: &[Series<'_>], curves: &[Curve<'_>], advice: &Advice) -> Opt
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
 fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
+    if sweep.gaps.abridged == Some(Abridged::NoBatchTimeout) {
+        return false;
+    }
     let mut planned = sweep.spec.iter().flat_map(|spec| spec.runs().unwrap_or_default());
     let measured: HashSet<_> = sweep.grid().iter().map(|record| record.run.batch_timeout).collect();
     sweep.tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))

@@ -14,7 +14,6 @@ mod candidate;
 pub mod combined;
 mod curve;
 mod decision;
-mod missing;
 pub mod ranking;
 mod recommendation;
 mod rejection;
@@ -23,21 +22,23 @@ mod scenario;
 #[cfg(test)]
 mod tests;
 
+use bench_harness::settings::Settings;
 use std::cell::OnceCell;
 use std::sync::LazyLock;
 
 pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
 pub use self::decision::{Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
-pub use self::missing::Missing;
 pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions, with_partitions};
 pub use self::recommendation::{Partitioned, Recommendation};
 pub use self::rejection::{Objection, Rejection};
+pub(crate) use self::remedy::could_use_tree;
 pub use self::remedy::{Remedy, Shortfall};
 pub use self::scenario::Scenario;
 use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
+use super::plan::Missing;
 use super::runs::{Design, Failure};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::record::RunRecord;
@@ -76,17 +77,19 @@ pub struct Conclusions<'a> {
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
+    /// The planner concludes too, and must not ask for this.
+    missing: OnceCell<Vec<Missing>>,
 }
 
 /// Draws the conclusions from `runs`, wherever these come from.
 pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
-    let grid = runs.grid();
+    let grid = runs.rows();
     Conclusions {
         by_default_axis: Series::group(grid),
         forecasts: runs
             .forecasts
             .iter()
-            .filter(|forecast| !forecast.grid().is_empty())
+            .filter(|forecast| !forecast.rows().is_empty())
             .map(|forecast| conclude(forecast, View { axis: None, ..view }))
             .collect(),
         on_words: view.axis.and_then(|axis| Series::group_on_words(axis, grid)),
@@ -96,8 +99,12 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
 
 /// Returns the limits that apply unless the user names any: those of the challenges, if all runs have their settings.
 pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
-    let is_challenge =
-        records.iter().all(|record| Conditions::of(record.settings()) == Conditions::Challenge);
+    default_limits_at(records.iter().map(RunRecord::settings))
+}
+
+/// Like [`default_limits`], for runs that are yet to be made.
+pub fn default_limits_at<'a>(settings: impl IntoIterator<Item = &'a Settings>) -> &'static [Limits] {
+    let is_challenge = settings.into_iter().all(|settings| Conditions::of(settings) == Conditions::Challenge);
     if is_challenge { &Limits::CHALLENGES } else { &[] }
 }
 
@@ -136,6 +143,7 @@ impl<'a> Conclusions<'a> {
             failures,
             standings: OnceCell::new(),
             effects: OnceCell::new(),
+            missing: OnceCell::new(),
         }
     }
 
@@ -157,14 +165,15 @@ impl<'a> Conclusions<'a> {
         self.forecasts.iter().find(|forecast| forecast.runs.design == design)
     }
 
-    /// Returns the conclusions that have lines to show: the forecast, if the node itself has no timeout.
+    /// Returns the conclusions that have lines to show: the forecast, unless the node itself was measured at several timeouts.
     pub fn with_lines(&self) -> &Conclusions<'a> {
-        self.with_batcher().unwrap_or(self)
+        let has_timeouts = self.curves.iter().any(|curve| curve.series().by_x().len() > 1);
+        self.with_batcher().filter(|_| !has_timeouts).unwrap_or(self)
     }
 
     /// Returns the rows of the grid, in the order in which their runs ended.
     pub fn records(&self) -> &'a [RunRecord] {
-        self.runs.grid()
+        self.runs.rows()
     }
 
     /// Returns every attempt that was not correct, whatever its purpose and design.
@@ -208,6 +217,11 @@ impl<'a> Conclusions<'a> {
     /// Iterates over each scenario's decision on the limits with this index.
     pub fn decisions_on(&self, index: usize) -> impl Iterator<Item = (&Scenario<'a>, &Decision<'a>)> {
         self.scenarios.iter().map(move |scenario| (scenario, &scenario.decisions()[index]))
+    }
+
+    /// Lists the steps that the sweep has yet to make.
+    pub fn missing(&self) -> &[Missing] {
+        self.missing.get_or_init(|| Missing::all(self.runs, &self.limits))
     }
 
     pub fn warnings(&self) -> &[Warning] {

@@ -76,6 +76,6 @@ impl Objection {
             let highest = metric.spread(evidence.iter().copied())?.max;
             return Some(Objection::Missed { runs, metric, highest });
         }
-        (check.is_complete && !evidence.is_empty()).then_some(Objection::TooClose)
+        (check.is_complete() && !evidence.is_empty()).then_some(Objection::TooClose)
     }
 }

@@ -127,7 +127,7 @@ fn missed_without_waiting(candidate: &Candidate<'_>, goal: &Goal) -> Option<&'st
 }
 
 /// Returns whether values have travelled along the suggested topology in all `runs`, and `tree4` has fewer hops.
-pub(super) fn could_use_tree(runs: &[&RunRecord]) -> bool {
+pub(crate) fn could_use_tree(runs: &[&RunRecord]) -> bool {
     !runs.is_empty() && runs.iter().all(|run| follows_topology(run) && has_deep_topology(run))
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
+use crate::analysis::plan::{Freedom, Revision};
 use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 use crate::spec::Limits;
 
@@ -20,6 +21,8 @@ pub(crate) struct Manifest {
     pub source: Option<PathBuf>,
     /// The limits of `tune`, if it has made the folder.
     pub tuned: Option<Limits>,
+    /// What the user left for the sweep to choose.
+    pub freedom: Option<Freedom>,
     /// Oldest first.
     pub confirmed: Vec<Confirmed>,
     /// The limits within which the search after the grid has ended, or was not needed.
@@ -56,7 +59,27 @@ impl Manifest {
         );
         fs::create_dir_all(&folder)
             .with_context(|| format!("cannot make the folder {}", folder.display()))?;
-        replace_file(&file, &toml::to_string(&manifest)?)
+        let text = toml::to_string(&manifest)?;
+        if fs::read_to_string(&file).is_ok_and(|stored| stored == text) {
+            Ok(())
+        } else {
+            replace_file(&file, &text)
+        }
+    }
+
+    pub fn revise(&mut self, Revision { confirmed, withdrawn, limits, .. }: &Revision) {
+        self.confirmed
+            .retain(|earlier| !confirmed.contains(&earlier.check) && !withdrawn.contains(&earlier.check));
+        for check in confirmed {
+            self.confirmed.push(Confirmed { check: check.clone(), scenario: String::new(), limits: *limits });
+        }
+    }
+
+    /// Notes that the searches within `limits` have ended. Only their bounds tell limits apart.
+    pub fn end_search(&mut self, limits: &[Limits]) {
+        self.searched
+            .retain(|searched| limits.iter().all(|limits| limits.goal().bounds != searched.goal().bounds));
+        self.searched.extend(limits);
     }
 
     /// Makes `confirmed` the latest confirmation.
@@ -64,4 +87,13 @@ impl Manifest {
         self.confirmed.retain(|earlier| *earlier != confirmed);
         self.confirmed.push(confirmed);
     }
+}
+
+/// Writes the manifest of each folder `answer` on the way from `sweep` down to `subfolder`, unless it has one.
+pub(crate) fn claim_folders(sweep: &Path, subfolder: &Path) -> anyhow::Result<()> {
+    let below: Vec<&Path> = subfolder.ancestors().take_while(|folder| *folder != sweep).collect();
+    for folder in below.iter().rev().filter(|folder| folder.ends_with(FOLDER)) {
+        Manifest::update(folder.parent().unwrap_or(sweep), |_| ())?;
+    }
+    Ok(())
 }

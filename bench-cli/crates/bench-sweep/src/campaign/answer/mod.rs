@@ -1,247 +1,205 @@
-//! Goes on from a sweep's grid to its answer: a measured value, its evidence and its patch.
+//! Executes what the [planner](crate::analysis::plan) asks for, until a sweep has its answer and its listed runs.
 //!
-//! ```text
-//! grid ─► the source as written ─► search along the line (`tune`) ─► fresh runs ─► a run with partitions ─► tree4
-//!   └─► without a batch timeout: all of this again, with a batcher
-//! ```
-//!
-//! These runs lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid. Each step depends only
-//! on the runs before it, so the same command resumes it.
+//! The runs that lead to the answer lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid.
 
-mod batcher;
 pub(crate) mod manifest;
 mod patches;
 pub(crate) mod removal;
-mod search;
 mod stored;
-mod tree;
+pub(crate) mod waves;
 
-use std::collections::HashSet;
+use std::path::Path;
 
-use bench_test::options::list::Choice;
 use bench_test::source::relative;
 
-use self::manifest::Manifest;
+use self::manifest::{Confirmed, Manifest};
 pub use self::patches::patch_file;
-use super::sweep::{self, Event, Existing, Observer, Options, SweepResult, folder};
-use super::tune::Searches;
-use crate::analysis::conclusions::{is_tried_with_partitions, with_partitions};
+use super::sweep::{End, Ended, Event, Existing, Observer, Options, SweepResult, ledger};
+use super::tune::{self, Searches};
+use crate::analysis::SweepRuns;
+use crate::analysis::plan::{Abridged, Freedom, Plan, Question, plan};
 use crate::analysis::runs::Searcher;
-use crate::analysis::{SweepRuns, View, conclude};
-use crate::record::RunRecord;
-use crate::spec::{Limits, RunSpec, SweepSpec};
-use crate::supervise::stop::Stop;
+use crate::spec::{Limits, SweepSpec};
 
-const SEARCH: &str = "answer/search";
-const PARTITIONS: &str = "answer/partitions";
-const BATCHER: &str = "answer/batcher";
-const TREE: &str = "answer/tree4";
 const PATCHES: &str = "answer/patches";
 
-/// A finished grid, and the limits within which an answer is wanted.
-#[derive(Clone, Copy, Debug)]
-pub struct Question<'a> {
-    pub grid: &'a SweepResult,
-    pub limits: &'a [Limits],
-    pub options: &'a Options,
+/// An observer that also hears what the planner has decided.
+pub trait Narrator: Observer {
+    /// Announces the next wave. The `attempts` so far are absent until the folder is known to hold this sweep.
+    fn planned(&mut self, _plan: &Plan, _attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+        Ok(())
+    }
 }
 
-/// Which batch timeouts the search after the grid may try.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
-    /// The user has listed none.
-    AnyTimeout,
-    /// Usually none but those that the user has listed.
-    Listed,
+impl Narrator for () {}
+
+/// Returns the question of a sweep of `spec`. What an earlier command was given stays given.
+pub fn question(
+    spec: &SweepSpec,
+    limits: Vec<Limits>,
+    mut freedom: Freedom,
+    options: &Options,
+) -> anyhow::Result<Question> {
+    if options.existing != Existing::Replace
+        && let Some(earlier) =
+            Manifest::read(&options.directory).ok().flatten().and_then(|manifest| manifest.freedom)
+    {
+        freedom.of_timeouts &= earlier.of_timeouts;
+        freedom.of_runs &= earlier.of_runs;
+        freedom.of_topology &= earlier.of_topology;
+    }
+    Ok(Question {
+        spec: spec.clone(),
+        is_listed: true,
+        limits,
+        freedom,
+        written: options.kept_node.own_values(),
+        can_search: options.kept_node.source().is_some() || spec.has_batcher(),
+        batched: options.kept_node.spec_behind_batcher(spec)?,
+        ends_at_failure: options.preflight,
+    })
 }
 
-/// What the user has left for the sweep to choose.
-#[derive(Clone, Copy, Debug)]
-pub struct Freedom {
-    pub reach: Reach,
-    /// Whether `--topology` was left out.
-    pub of_topology: bool,
-}
-
-impl Question<'_> {
-    /// Returns whether [`Question::answer`] may have runs to make.
-    pub fn needs_runs(&self) -> bool {
-        (is_tried_with_partitions(&self.grid.spec) || self.grid.spec.has_batcher())
-            && self.grid.records.iter().any(RunRecord::is_ok)
-    }
-
-    /// Makes the runs after the grid. A step that cannot be finished does not keep the later ones from running.
-    ///
-    /// # Errors
-    /// The first error of any step. A stop is no error.
-    pub fn answer(&self, freedom: Freedom, observer: &mut impl Observer) -> anyhow::Result<()> {
-        self.note_progress(false)?;
-        let outcome = self.make_runs(freedom, observer);
-        self.note_progress(outcome.is_ok() && !self.is_stopped())?;
-        outcome
-    }
-
-    /// Stores the failures so far in `sweep.toml`, and whether more runs are to come.
-    pub fn note_progress(&self, is_finished: bool) -> anyhow::Result<()> {
-        let mut runs = self.runs();
-        runs.gaps.search = (!is_finished).then_some(Searcher::Sweep);
-        sweep::ledger::write(&self.options.directory, &runs)
-    }
-
-    fn make_runs(&self, freedom: Freedom, observer: &mut impl Observer) -> anyhow::Result<()> {
-        if let Some(batched) = self.spec_with_batcher()? {
-            return self.forecast_batcher(&batched, freedom, observer);
+/// Makes the runs that `question` needs. Also returns why listed runs were left out, if some were.
+///
+/// # Errors
+/// As [`super::sweep::run`]. An error in the runs beside the listed ones is only a warning.
+pub fn run(
+    question: &Question,
+    options: &Options,
+    narrator: &mut impl Narrator,
+) -> anyhow::Result<(Ended, Option<Abridged>)> {
+    let mut attempts = match options.existing {
+        Existing::Replace => SweepRuns::default(),
+        // The first wave says what is wrong with the folder.
+        _ => SweepRuns::read_so_far(&options.directory).unwrap_or_default(),
+    };
+    attempts.written = options.kept_node.own_values();
+    let first = plan(question, &attempts)?;
+    narrator.planned(&first, None)?;
+    let mut ended =
+        waves::execute_first(&first.wave.unwrap_or_default(), &question.spec, &attempts, options, narrator)?;
+    let options = &Options { existing: Existing::Resume, ..options.clone() };
+    let mut count_before = None;
+    loop {
+        // A stop during the first builds leaves no folder.
+        if ended.sweep.stopped && ended.sweep.records.is_empty() {
+            return Ok((ended, None));
         }
-        let mut steps = Vec::new();
-        if self.options.kept_node.source().is_some() || self.grid.spec.has_batcher() {
-            steps.push(self.measure_as_written(observer));
-            steps.push(self.search(freedom.reach, observer));
+        attempts = read(&ended.sweep, options);
+        let next = plan(question, &attempts)?;
+        store(question, &next, &mut attempts, options)?;
+        let count = attempts.attempts().len();
+        let is_stuck = count_before.replace(count) == Some(count);
+        if !matches!(ended.end, End::Finished) || is_stuck {
+            return Ok((ended, next.abridged));
         }
-        if is_tried_with_partitions(&self.grid.spec) {
-            steps.push(self.try_partitions(observer));
-        }
-        if freedom.of_topology && freedom.reach == Reach::AnyTimeout {
-            steps.push(self.forecast_tree(observer));
-        }
-        steps.into_iter().collect()
-    }
-
-    /// Stores what `tune` has found as the answer, and tries it with partitions.
-    ///
-    /// # Errors
-    /// If a run cannot be executed, or a file cannot be written.
-    pub fn adopt(&self, searches: &Searches, observer: &mut impl Observer) -> anyhow::Result<()> {
-        let mut confirmed = Vec::new();
-        for (scenario, result) in &searches.found {
-            confirmed.extend(self.confirmed(result, &self.options.directory, &scenario.flags)?);
-        }
-        Manifest::update(&self.options.directory, |manifest| {
-            manifest.tuned = self.limits.first().copied();
-            manifest.confirmed = confirmed;
-        })?;
-        if self.needs_runs() && is_tried_with_partitions(&self.grid.spec) {
-            self.try_partitions(observer)?;
-        }
-        sweep::ledger::write(&self.options.directory, &self.runs())
-    }
-
-    /// Stores a patch for each configuration that has run.
-    ///
-    /// # Errors
-    /// If a file cannot be written.
-    pub fn store_patches(&self) -> anyhow::Result<()> {
-        let Options { kept_node, directory, .. } = self.options;
-        let Some(source) = kept_node.source().filter(|source| !source.varied().is_empty()) else {
-            return Ok(());
-        };
-        let base = relative(&source.patch_base()?, &directory.canonicalize()?);
-        Manifest::update(directory, |manifest| manifest.source = Some(base))?;
-        let runs = self.runs();
-        patches::write_patches(directory, source, runs.grid().iter().chain(runs.further()))
-    }
-
-    /// Reads the attempts so far.
-    fn runs(&self) -> SweepRuns {
-        SweepRuns::read_folder(&self.options.directory, Some(&self.grid.spec), &self.grid.records)
-    }
-
-    /// Returns the runs of the source as it is written that the grid lacks.
-    fn runs_as_written(&self) -> anyhow::Result<Vec<RunSpec>> {
-        let written = self.options.kept_node.own_values();
-        if written.is_empty() {
-            return Ok(Vec::new());
-        }
-        let mut spec = self.grid.spec.clone();
-        for (parameter, choices) in &mut spec.grid.axes {
-            let Some((_, value)) = written.iter().find(|(name, _)| name == parameter.name()) else {
-                continue;
-            };
-            // The node gets a value as the user has spelled it.
-            let listed = choices.iter().find(|choice| choice.value == *value).cloned();
-            *choices = vec![listed.unwrap_or_else(|| Choice::from(value.clone()))];
-        }
-        let measured: HashSet<_> =
-            self.grid.records.iter().map(|record| record.run.configuration()).collect();
-        let mut runs = spec.runs()?;
-        runs.retain(|run| !measured.contains(&run.configuration()));
-        Ok(runs)
-    }
-
-    fn measure_as_written(&self, observer: &mut impl Observer) -> anyhow::Result<()> {
-        self.run_in(SEARCH, self.runs_as_written()?, "for comparison: the source as it is written", observer)
-    }
-
-    /// Runs the answers to 3d and 3e with partitions, since both challenges build on 3c.
-    fn try_partitions(&self, observer: &mut impl Observer) -> anyhow::Result<()> {
-        let sweep = self.runs();
-        let conclusions = conclude(&sweep, View::new(self.limits));
-        let mut runs = Vec::new();
-        for (_, decision) in conclusions.decisions() {
-            if let Some(recommendation) = decision.recommendation()
-                && let Some(run) = self.partitioned(recommendation.run(), decision.limits())
-                && !runs.contains(&run)
-            {
-                runs.push(run);
+        narrator.planned(&next, Some(&attempts))?;
+        let Some(wave) = &next.wave else { return Ok((ended, next.abridged)) };
+        ended = match waves::execute(wave, &question.spec, options, narrator) {
+            Err(error) if wave.batches.iter().any(|batch| batch.folder != Path::new("")) => {
+                narrator.on(Event::Warned(&format!(
+                    "warning: the runs beside the listed values have ended early: {error:#}"
+                )))?;
+                return run(&Question { limits: Vec::new(), ..question.clone() }, options, narrator);
             }
-        }
-        self.run_in(PARTITIONS, runs, "check: with partitions", observer)
-    }
-
-    /// Returns the run with partitions that the configuration of `run` needs, if `limits` are those of a challenge.
-    fn partitioned(&self, run: &RunSpec, limits: &Limits) -> Option<RunSpec> {
-        let is_needed = !limits.challenge().is_empty() && is_tried_with_partitions(&self.grid.spec);
-        let mut run = with_partitions(run).filter(|_| is_needed)?;
-        run.seed = run.engine.takes_seed().then(|| run.seed_from(self.grid.spec.seed));
-        Some(run)
-    }
-
-    fn is_stopped(&self) -> bool {
-        self.options.stop.current() != Stop::No
-    }
-
-    /// Returns the options for runs in a subfolder of the answer.
-    fn options_in(&self, subfolder: &str) -> anyhow::Result<Options> {
-        Manifest::update(&self.options.directory, |_| ())?;
-        // The grid has removed the old answer already.
-        let existing = match self.options.existing {
-            Existing::Replace => Existing::Resume,
-            existing => existing,
+            ended => ended?,
         };
-        let directory = self.options.directory.join(subfolder);
-        Ok(Options { directory, existing, preflight: false, ..self.options.clone() })
     }
+}
 
-    /// Executes `runs` in a subfolder of the answer, after telling the user their `purpose`.
-    fn run_in(
-        &self,
-        subfolder: &str,
-        runs: Vec<RunSpec>,
-        purpose: &str,
-        observer: &mut impl Observer,
-    ) -> anyhow::Result<()> {
-        if !runs.is_empty() && !self.is_stopped() {
-            observer.on(Event::Noted(purpose))?;
-        }
-        self.run_chosen_in(subfolder, runs, observer)
-    }
+fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
+    SweepRuns::read_folder(&options.directory, Some(&grid.spec), &grid.records)
+}
 
-    fn run_chosen_in(
-        &self,
-        subfolder: &str,
-        runs: Vec<RunSpec>,
-        observer: &mut impl Observer,
-    ) -> anyhow::Result<()> {
-        let Some(mut spec) = SweepSpec::like(Some(&self.grid.spec), &runs.iter().collect::<Vec<_>>()) else {
-            return Ok(());
-        };
-        if self.is_stopped() {
-            return Ok(());
-        }
-        let options = self.options_in(subfolder)?;
-        spec.axis = None;
-        if let Some(stored) = folder::spec_in(&options.directory)? {
-            spec.grid.include(&stored.grid);
-        }
-        sweep::run_chosen(&spec, Some(runs), &options, observer).map(drop)
+/// Stores what the rows do not say: the confirmations, the patches, the failures, and whether runs are to come.
+fn store(
+    question: &Question,
+    plan: &Plan,
+    attempts: &mut SweepRuns,
+    options: &Options,
+) -> anyhow::Result<()> {
+    let directory = &options.directory;
+    for revision in &plan.revisions {
+        attempts.revise(revision);
+        Manifest::update(&directory.join(revision.design.folder()), |manifest| manifest.revise(revision))?;
     }
+    store_patches(attempts, options)?;
+    attempts.patch_base = Manifest::read(directory)?
+        .and_then(|manifest| manifest.source)
+        .map(|source| stored::patch_base(directory, &source));
+    if !question.limits.is_empty()
+        && (plan.wave.is_some() || directory.join(manifest::FILE).exists())
+        && plan.has_follow_up
+    {
+        Manifest::update(directory, |manifest| manifest.freedom = Some(question.freedom))?;
+    }
+    // The runs that `--answer-only` has left out may yet contradict the search.
+    if plan.wave.is_none() && !question.freedom.skips_rest {
+        for design in plan.searched.iter().filter(|design| attempts.of_design(**design).is_some()) {
+            Manifest::update(&directory.join(design.folder()), |manifest| {
+                manifest.end_search(&question.limits)
+            })?;
+        }
+    }
+    let is_unfinished = plan.wave.is_some() && plan.has_follow_up;
+    attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
+    attempts.gaps.abridged = plan.abridged.filter(|_| plan.wave.is_none());
+    attempts.gaps.may_lack_answer = false;
+    ledger::write(directory, attempts)
+}
+
+/// Stores what `tune` has found as the answer, and tries it with partitions.
+///
+/// # Errors
+/// If a run cannot be executed, or a file cannot be written.
+pub fn adopt(
+    searches: &Searches,
+    limits: Limits,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<()> {
+    let options = &Options { existing: Existing::Resume, preflight: false, ..options.clone() };
+    let attempts = read(&searches.searched, options);
+    store_patches(&attempts, options)?;
+    Manifest::update(&options.directory, |manifest| {
+        manifest.tuned = Some(limits);
+        manifest.confirmed.clear();
+        for (scenario, result) in &searches.found {
+            manifest.confirmed.extend(result.recommended.as_ref().map(|answer| Confirmed {
+                check: tune::check_folder(&attempts.checks, &answer.sweep),
+                scenario: scenario.flags.clone(),
+                limits: answer.sweep.limits[0],
+            }));
+        }
+    })?;
+    let question = Question {
+        spec: searches.searched.spec.clone(),
+        is_listed: false,
+        limits: vec![limits],
+        freedom: Freedom::default(),
+        written: Vec::new(),
+        can_search: false,
+        batched: None,
+        ends_at_failure: false,
+    };
+    if let Some(wave) = plan(&question, &read(&searches.searched, options))?.wave {
+        observer.on(Event::Noted(&wave.note))?;
+        waves::execute_batches(&wave, options, observer)?;
+    }
+    ledger::write(&options.directory, &read(&searches.searched, options))
+}
+
+/// Stores a patch for each configuration of the node itself that has run.
+///
+/// # Errors
+/// If a file cannot be written.
+pub fn store_patches(attempts: &SweepRuns, options: &Options) -> anyhow::Result<()> {
+    let Options { kept_node, directory, .. } = options;
+    let Some(source) = kept_node.source().filter(|source| !source.varied().is_empty()) else {
+        return Ok(());
+    };
+    let base = relative(&source.patch_base()?, &directory.canonicalize()?);
+    Manifest::update(directory, |manifest| manifest.source = Some(base))?;
+    patches::write_patches(directory, source, attempts.grid().iter().chain(attempts.further()))
 }

@@ -5,10 +5,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
+use super::PATCHES;
 use super::manifest::{FILE, FOLDER};
-use super::{BATCHER, PARTITIONS, PATCHES, SEARCH, TREE};
+use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{self, files_in};
 use crate::campaign::tune;
+
+const PARTS: [&str; 4] =
+    [Design::PROBES_FOLDER, Design::SEARCH_FOLDER, Design::PARTITIONS_FOLDER, Design::TREE_FOLDER];
 
 /// Lists the files in the answer of `sweep` that no sweep wrote.
 pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
@@ -17,12 +21,12 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
     }
     let mut foreign = Vec::new();
     for entry in files_in(&sweep.join(FOLDER)) {
-        if entry == sweep.join(BATCHER) {
+        if entry == sweep.join(Design::BATCHER_FOLDER) {
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| *file != entry.join(FOLDER));
             foreign.extend(others);
             foreign.extend(foreign_files(&entry));
-        } else if [SEARCH, PARTITIONS, TREE].iter().any(|part| entry == sweep.join(part)) {
+        } else if PARTS.iter().any(|part| entry == sweep.join(part)) {
             let checks = tune::check_folders(&entry);
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| !checks.contains(file));

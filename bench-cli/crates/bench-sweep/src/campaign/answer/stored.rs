@@ -3,6 +3,7 @@
 //! | folder | purpose |
 //! |---|---|
 //! | the sweep's own | grid |
+//! | `answer/probes` | short runs |
 //! | `answer/search` | the source as written, and the search |
 //! | `answer/search/check-N`, or `check-N` of `tune` | check |
 //! | `answer/partitions` | partitions |
@@ -19,19 +20,22 @@ use std::path::{Path, PathBuf};
 use bench_test::source::relative;
 
 use super::manifest::{self, Confirmed, Manifest};
-use super::{BATCHER, PARTITIONS, SEARCH, TREE};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::runs::{Check, Confirmation, Design, PatchBase, Purpose, RunCount, StoredAttempt};
+use crate::analysis::runs::{
+    Check, Confirmation, Design, Length, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
+};
 use crate::campaign::confirm::{self, CONFIRM_FOLDER};
 use crate::campaign::sweep::ledger::Ledger;
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder};
 use crate::campaign::tune;
 use crate::record::RunRecord;
-use crate::record::attempts::{self, is_same_attempt};
-use crate::spec::file::SPEC_FILE;
+use crate::record::attempts::{self, Replaced, is_same_attempt};
+use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use crate::spec::{Limits, RunSpec, SweepSpec};
+use bench_harness::settings::Topology;
+use bench_test::options::value_list::ValueList;
 
 impl SweepRuns {
     /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::gaps`].
@@ -80,19 +84,19 @@ impl Reader<'_> {
         reader.runs.design = design;
         reader.runs.spec = spec.cloned();
         let build = folder::build_in(directory);
-        reader.runs.written = build.own_values();
-        if let Some(source) = build.source {
-            reader.runs.lacks_timeout = source.batcher_timeouts.is_some();
-            reader.runs.is_retry_timer = source.is_retry_timer;
+        if design == Design::OWN {
+            reader.runs.written = build.own_values();
         }
+        reader.runs.batcher_timeouts = build.source.and_then(|source| source.batcher_timeouts);
         reader.add_replaced(Path::new(""), grid, Purpose::Grid);
+        reader.add_probes();
         reader.add_search();
         reader.add_checks(Path::new(""));
-        reader.add_checks(Path::new(SEARCH));
+        reader.add_checks(Path::new(Design::SEARCH_FOLDER));
         reader.add_partitions();
         reader.add_confirm();
-        reader.add_forecast(BATCHER, Design::BATCHER);
-        reader.add_forecast(TREE, design.on_tree());
+        reader.add_forecast(Design::BATCHER_FOLDER, Design::BATCHER);
+        reader.add_forecast(Design::TREE_FOLDER, design.on_tree());
         reader.add_ledger();
         if let Some(spec) = spec {
             let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
@@ -105,9 +109,30 @@ impl Reader<'_> {
         reader.runs
     }
 
+    fn add_probes(&mut self) {
+        let subfolder = Path::new(Design::PROBES_FOLDER);
+        let last = self.records_in(subfolder);
+        let listed = self.spec.and_then(|spec| spec.first_run().ok()).map(|run| run.settings);
+        let Some(listed) = listed.or_else(|| Some(self.runs.grid().first()?.run.settings.clone())) else {
+            return;
+        };
+        let replaced = self
+            .replaced_in(subfolder, &last)
+            .into_iter()
+            .map(|attempt| (attempt.record, Some(attempt.reason)));
+        for (record, retried) in
+            last.iter().map(|record| (record.clone(), None)).chain(replaced).collect::<Vec<_>>()
+        {
+            let is_on_tree =
+                record.settings().topology == Topology::Tree4 && listed.topology != Topology::Tree4;
+            let design = if is_on_tree { self.runs.design.on_tree() } else { self.runs.design };
+            self.runs.add_probe(record, design, Length::of(&listed), retried);
+        }
+    }
+
     fn add_search(&mut self) {
-        let records = self.records_in(Path::new(SEARCH));
-        self.add_replaced(Path::new(SEARCH), &records, Purpose::Search);
+        let records = self.records_in(Path::new(Design::SEARCH_FOLDER));
+        self.add_replaced(Path::new(Design::SEARCH_FOLDER), &records, Purpose::Search);
         // After the patch, the grid has the recommended value too.
         let in_grid: HashSet<(RunSpec, bool)> =
             self.runs.grid().iter().map(|record| (record.run.identity(), record.is_ok())).collect();
@@ -122,8 +147,8 @@ impl Reader<'_> {
     }
 
     fn add_partitions(&mut self) {
-        let records = self.records_in(Path::new(PARTITIONS));
-        self.add_replaced(Path::new(PARTITIONS), &records, Purpose::Partitions);
+        let records = self.records_in(Path::new(Design::PARTITIONS_FOLDER));
+        self.add_replaced(Path::new(Design::PARTITIONS_FOLDER), &records, Purpose::Partitions);
         self.runs.add(Purpose::Partitions, records);
     }
 
@@ -132,7 +157,11 @@ impl Reader<'_> {
         if !directory.exists() {
             return;
         }
-        let spec = self.or_note(folder::spec_in(&directory));
+        // Until its line is measured, a forecast has no description of its own.
+        let of_parent = self
+            .spec
+            .and_then(|spec| spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())).ok());
+        let spec = self.or_note(folder::spec_in(&directory)).or(of_parent.filter(|_| !design.tree4));
         let rows = self.or_note(folder::records_in(&directory));
         let mut forecast = Reader::read(&directory, spec.as_ref(), &rows, design);
         forecast.prefix_logs(Path::new(subfolder));
@@ -166,13 +195,13 @@ impl Reader<'_> {
         match self.or_note(Ledger::read(self.directory)) {
             Some(mut ledger) => {
                 for attempt in self.or_note(ledger.failed()) {
-                    self.runs
-                        .add_unless_known(StoredAttempt { design: self.within(attempt.design), ..attempt });
+                    self.runs.add_unless_known(attempt);
                 }
                 known = known.max(ledger.replaced);
                 ledger.files.retain(|file| !self.directory.join(file).exists());
                 self.runs.gaps.missing_files = ledger.files;
                 self.runs.gaps.search = ledger.unfinished;
+                self.runs.gaps.abridged = ledger.abridged;
             }
             None if self.spec.is_none()
                 && (has_answer || self.directory.join(folder::ORIGIN_FILE).exists()) =>
@@ -187,21 +216,15 @@ impl Reader<'_> {
         self.runs.gaps.unknown_attempts = attempts::replaced_count(self.runs.grid()).saturating_sub(known);
     }
 
-    /// Converts a design that is relative to this folder, which may itself be a forecast.
-    fn within(&self, design: Design) -> Design {
-        let own = self.runs.design;
-        Design { batcher: design.batcher || own.batcher, tree4: design.tree4 || own.tree4 }
-    }
-
     fn unfinished_grid(&self, spec: &SweepSpec) -> Option<RunCount> {
         let runs = &self.runs;
         let is_shard =
             Origin::read(self.directory).ok().flatten().is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
-            || runs.gaps.search == Some(crate::analysis::runs::Searcher::Tune)
+            || runs.gaps.search == Some(Searcher::Tune)
             || runs.grid().iter().any(|row| row.run.repetition > spec.grid.repetitions);
-        if is_shard || is_search || runs.design.tree4 {
+        if is_shard || is_search || runs.design.tree4 || runs.gaps.abridged.is_some() {
             return None;
         }
         extension::unfinished(spec, extension::read(self.directory).ok().flatten().as_ref(), runs.grid())
@@ -219,11 +242,7 @@ impl Reader<'_> {
                 self.runs.add(Purpose::Check, runs);
                 continue;
             };
-            self.runs.checks.push(Check {
-                goal: planned.limits.first().map(Limits::goal).unwrap_or_default(),
-                is_complete: runs.len() >= planned.run_count(),
-                runs,
-            });
+            self.runs.checks.push(Check::new(subfolder, planned, runs));
         }
     }
 
@@ -233,23 +252,29 @@ impl Reader<'_> {
             derive_from_checks(&mut manifest, self.directory, spec, self.runs.grid());
         }
         for Confirmed { check, scenario, limits } in manifest.confirmed {
-            let runs = self.records_in(&check);
-            self.runs.confirmations.push(Confirmation { goal: limits.goal(), scenario, runs });
+            let stored = self.runs.checks.iter().find(|stored| stored.folder == check);
+            let runs = stored.map(|stored| stored.runs.clone()).unwrap_or_else(|| self.records_in(&check));
+            self.runs.confirmations.push(Confirmation { check, goal: limits.goal(), scenario, runs });
         }
+        self.runs.freedom = manifest.freedom;
         self.runs.tuned = manifest.tuned.as_ref().map(Limits::goal);
         self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();
         self.runs.patch_base = manifest.source.map(|source| patch_base(self.directory, &source));
     }
 
-    /// Adds the attempts in `subfolder` that one of its `last` attempts has replaced.
     fn add_replaced(&mut self, subfolder: &Path, last: &[RunRecord], purpose: Purpose) {
-        for mut replaced in self.or_note(attempts::read(&self.directory.join(subfolder))) {
-            // A sweep that is killed between writing its two files has the attempt in both.
-            if !last.iter().any(|record| is_same_attempt(record, &replaced.record)) {
-                self.adopt(&mut replaced.record, subfolder);
-                self.runs.add_replaced(self.purpose_of(&replaced.record, purpose), replaced);
-            }
+        for replaced in self.replaced_in(subfolder, last) {
+            self.runs.add_replaced(self.purpose_of(&replaced.record, purpose), replaced);
         }
+    }
+
+    /// Reads the attempts in `subfolder` that one of its `last` attempts has replaced.
+    fn replaced_in(&mut self, subfolder: &Path, last: &[RunRecord]) -> Vec<Replaced> {
+        let mut replaced = self.or_note(attempts::read(&self.directory.join(subfolder)));
+        // A sweep that is killed between writing its two files has the attempt in both.
+        replaced.retain(|attempt| !last.iter().any(|record| is_same_attempt(record, &attempt.record)));
+        replaced.iter_mut().for_each(|attempt| self.adopt(&mut attempt.record, subfolder));
+        replaced
     }
 
     /// Tells the runs of the source as it is written from those of the search, whose folder they share.
@@ -300,7 +325,7 @@ fn derive_from_checks(manifest: &mut Manifest, directory: &Path, spec: &SweepSpe
 }
 
 /// Resolves `source`, which is relative to `directory`. If the source has moved, patches apply in the sweep's folder.
-fn patch_base(directory: &Path, source: &Path) -> PatchBase {
+pub(super) fn patch_base(directory: &Path, source: &Path) -> PatchBase {
     let sweep = directory.canonicalize().unwrap_or_default();
     let source = directory.join(source).canonicalize().unwrap_or_else(|_| sweep.clone());
     PatchBase { sweep: relative(&sweep, &source), source }

@@ -15,6 +15,7 @@ use std::{fs, io};
 use anyhow::bail;
 use bench_harness::settings::NodeCommand;
 use bench_test::options::start_date::StartDate;
+use bench_test::options::usage::SOURCE_VARIABLE;
 use bench_test::options::value::Value;
 use bench_test::options::value_list::ValueList;
 use bench_test::program::on_path;
@@ -22,9 +23,12 @@ use bench_test::source::{Profile, Purpose, Source};
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
+use crate::analysis::plan::TIMER;
 use crate::engine::programs::Programs;
 use crate::spec::description::Build;
-use crate::spec::{Node, RunSpec};
+use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
+use crate::spec::parameter::BATCH_TIMEOUT;
+use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.
@@ -35,6 +39,8 @@ pub struct KeptNode {
     pub(super) build: Option<Build>,
     /// The source code, if each configuration is a build of its own.
     source: Option<Arc<Source>>,
+    /// Whether the batch timeout is a batcher's, and the source's own has the parameter [`TIMER`].
+    is_behind_batcher: bool,
 }
 
 #[derive(Debug)]
@@ -135,12 +141,42 @@ impl KeptNode {
         self.build.as_ref()?.source.as_ref()?.batcher_timeouts.as_ref()
     }
 
+    /// Returns `spec` with a batcher in front of its node, if the node has a source and no other parameter than a timer.
+    pub(crate) fn spec_behind_batcher(&self, spec: &SweepSpec) -> anyhow::Result<Option<SweepSpec>> {
+        if let Some(timeouts) = self.batcher_timeouts() {
+            return spec.behind_batcher(timeouts).map(Some);
+        }
+        let (Some(source), Some(build), Node::Program(path)) = (self.source(), &self.build, &spec.node)
+        else {
+            return Ok(None);
+        };
+        let mut varied = source.varied();
+        if varied.is_empty() || spec.has_batcher() || spec.grid.users().next().is_some() {
+            return Ok(None);
+        }
+        varied.iter_mut().for_each(|vary| TIMER.clone_into(&mut vary.parameter));
+        let mut batched = spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))?;
+        batched.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
+        batched.env.extend(build.recipe(path).map(|recipe| recipe.variable(&varied)));
+        Ok(Some(batched))
+    }
+
     /// Returns the state for the runs of that forecast.
     pub(crate) fn behind_batcher(mut self) -> KeptNode {
         if let Some(source) = self.build.as_mut().and_then(|build| build.source.as_mut()) {
             source.batcher_timeouts = None;
+            source.vary.iter_mut().for_each(|anchor| TIMER.clone_into(&mut anchor.parameter));
         }
-        self
+        KeptNode { is_behind_batcher: true, ..self }
+    }
+
+    /// Returns the values that `run` gives the varied constants.
+    fn values_of(&self, run: &RunSpec) -> Vec<(String, Value)> {
+        if !self.is_behind_batcher {
+            return run.values();
+        }
+        let timer = run.parameters.iter().filter(|(name, _)| name == TIMER);
+        timer.map(|(_, value)| (BATCH_TIMEOUT.to_owned(), value.clone())).collect()
     }
 
     /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.
@@ -152,16 +188,16 @@ impl KeptNode {
     #[doc(hidden)]
     pub fn command(&self, programs: &Programs, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let command = programs.unchecked_node_command(run)?;
-        let program = self.source().map(|source| source.program(&run.values())).transpose()?;
+        let program = self.source().map(|source| source.program(&self.values_of(run))).transpose()?;
         Ok(NodeCommand { bin: program.unwrap_or(command.bin), ..command })
     }
 
     /// Builds the programs of `runs`, if they come from source code.
     #[doc(hidden)]
     pub fn build(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
-        self.source()
-            .filter(|_| !runs.is_empty())
-            .map_or(Ok(()), |source| source.build(&runs.iter().map(RunSpec::values).collect::<Vec<_>>()))
+        self.source().filter(|_| !runs.is_empty()).map_or(Ok(()), |source| {
+            source.build(&runs.iter().map(|run| self.values_of(run)).collect::<Vec<_>>())
+        })
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Kept>> {

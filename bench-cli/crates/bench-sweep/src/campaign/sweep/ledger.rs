@@ -10,9 +10,10 @@ use anyhow::Context as _;
 use bench_test::text;
 use serde::{Deserialize, Serialize};
 
-use super::folder::{CSV_FILE, files_in, read_toml, replace_file};
+use super::folder::{CSV_FILE, RUNS_FOLDER, files_in, read_toml, replace_file};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
+use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{Attempt, Design, FailureKind, Purpose, Searcher, StoredAttempt};
 use crate::campaign::answer::manifest;
 use crate::campaign::confirm::CONFIRM_FOLDER;
@@ -26,6 +27,7 @@ const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec
 #[serde(default)]
 pub(crate) struct Ledger {
     pub unfinished: Option<Searcher>,
+    pub abridged: Option<Abridged>,
     /// The number of attempts that rows of `sweep.csv` have replaced. Those that failed are in `failed`.
     pub replaced: usize,
     /// The other files that have attempts, or say what they mean.
@@ -68,6 +70,7 @@ impl Entry {
             purpose: self.purpose,
             design: self.design,
             retried: retried.map_err(anyhow::Error::msg)?,
+            length: None,
         })
     }
 }
@@ -111,6 +114,7 @@ impl Ledger {
         list_files(folder, Path::new(""), &mut files);
         Ledger {
             unfinished: runs.gaps.search,
+            abridged: runs.gaps.abridged,
             replaced: attempts::replaced_count(runs.grid()).saturating_sub(runs.gaps.unknown_attempts),
             files,
             failed,
@@ -129,7 +133,7 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
 }
 
 /// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
-pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
+fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
     let mut runs = SweepRuns::read_so_far(folder)?;
     change(&mut runs);
     write(folder, &runs)
@@ -143,6 +147,7 @@ pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow
             relocate_log(&mut attempt.record, from, folder);
             if attempt.purpose != Purpose::Partitions {
                 attempt.purpose = Purpose::Inherited;
+                attempt.length = None;
             }
             runs.add_unless_known(attempt);
         }
@@ -150,7 +155,7 @@ pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow
 }
 
 /// Replaces or removes the table, and keeps the rest of `sweep.toml` as it is.
-pub(crate) fn replace(folder: &Path, ledger: Option<&Ledger>) -> anyhow::Result<()> {
+fn replace(folder: &Path, ledger: Option<&Ledger>) -> anyhow::Result<()> {
     if Ledger::read(folder)?.as_ref() == ledger {
         return Ok(());
     }
@@ -185,7 +190,7 @@ fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
         let path = subfolder.join(&*name);
         let is_part =
             !is_top || [manifest::FOLDER, CONFIRM_FOLDER].contains(&&*name) || name.starts_with("check-");
-        if entry.is_dir() && is_part && (entry.join(SPEC_FILE).exists() || name == manifest::FOLDER) {
+        if entry.is_dir() && is_part && name != RUNS_FOLDER {
             list_files(folder, &path, files);
         } else if name == ATTEMPTS_FILE
             || path.ends_with(manifest::FILE)
@@ -212,6 +217,7 @@ mod tests {
             purpose: Purpose::Check,
             design: Design::BATCHER,
             retried: Some(RetryReason::Requested),
+            length: None,
         };
         let ledger = Ledger { failed: vec![Entry::new(attempt)], ..Ledger::default() };
         let text = format!("seed = 1\n{}\n[build]\ncommand = 'make'\n", ledger.to_toml().unwrap());

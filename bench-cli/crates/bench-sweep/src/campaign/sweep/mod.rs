@@ -8,7 +8,6 @@
 mod checks;
 pub mod extension;
 pub mod folder;
-pub(crate) mod guest;
 mod kept_node;
 pub(crate) mod ledger;
 mod options;
@@ -20,42 +19,33 @@ mod resume;
 mod scheduler;
 mod space;
 mod stopping;
+pub(crate) mod wave;
 
-use std::collections::HashSet;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bench_harness::settings::node_names;
-use bench_test::options::engine::ClockKind;
 use bench_test::options::engine::EngineKind;
-use bench_test::runner::SIMULATOR_REVISION;
-use bench_test::runner::probe;
 
 pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::prepared::pending_runs;
-use self::prepared::{Prepared, Work};
-use self::recorder::Recorder;
-use self::resume::Remaining;
 pub use self::resume::ended_runs;
-pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
-use self::scheduler::{Job, Schedule};
+pub(super) use self::resume::{
+    differences, ensure_not_rebuilt, ensure_records_match, recorded, runs_to_repeat,
+};
+use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
-use self::stopping::StoppingRule;
 pub use self::stopping::{Futility, IgnoredParameter, Watch};
+use self::wave::Part;
 use crate::analysis::SweepRuns;
-use crate::engine::Backend;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
-use crate::supervise::process::children_cpu;
-use crate::supervise::stop::Stop;
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]
@@ -150,12 +140,11 @@ pub enum End {
 }
 
 /// Which runs of a sweep are executed.
-#[doc(hidden)]
 #[derive(Debug)]
-pub enum Runs {
+pub(crate) enum Runs {
     All,
-    /// All, unless the sweep turns out to be [futile](Futility).
-    UnlessFutile,
+    /// These runs of a grid that is wanted as a whole, unless the sweep turns out to be [futile](Futility).
+    Among(Vec<RunSpec>),
     /// Only these, with their own repetition numbers and seeds.
     Chosen(Vec<RunSpec>),
 }
@@ -253,153 +242,26 @@ pub fn run_chosen(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<SweepResult> {
-    execute(spec, chosen.map_or(Runs::All, Runs::Chosen), options, observer).map(|ended| ended.sweep)
-}
-
-/// Executes those of `runs` that have not been executed yet, and returns how the sweep ended.
-///
-/// # Errors
-/// As [`run`].
-#[doc(hidden)]
-pub fn execute(
-    spec: &SweepSpec,
-    runs: Runs,
-    options: &Options,
-    observer: &mut impl Observer,
-) -> anyhow::Result<Ended> {
-    let may_stop = matches!(runs, Runs::UnlessFutile);
-    let chosen = if let Runs::Chosen(runs) = runs { Some(runs) } else { None };
-    let planned = match &chosen {
-        Some(runs) => {
-            validate_chosen(spec, options)?;
-            runs.clone()
-        }
-        None => {
-            validate(spec, options)?;
-            spec.runs_of(options.shard)?
-        }
+    let part = Part {
+        spec: spec.clone(),
+        runs: chosen.map_or(Runs::All, Runs::Chosen),
+        options: options.clone(),
+        max_messages: None,
+        ends_at_miss: None,
+        needs_check: false,
+        remark: String::new(),
     };
-    let engine = Arc::new(Engine::new(spec.engine, &options.programs)?);
-    // Use a single long-lived thread, since the OS ties child processes to the thread that spawned them.
-    // Limit the blocking threads to one per parallel run, so that simulated runs find warm CPU caches.
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .max_blocking_threads(options.jobs_of(&engine, &spec.node).most.get())
-        .build()?;
-    // All builds come before the first run, so that none disturbs a measurement.
-    let pending = pending_of_source(&planned, options);
-    let built = options.kept_node.build(&pending);
-    if built.is_ok() && options.kept_node.source().is_some() && spec.backend().clock() == ClockKind::Real {
-        let nodes: Vec<_> = pending.iter().filter_map(|run| options.node_command(run).ok()).collect();
-        probe::warm_up(&nodes, &node_names(spec.first_run()?.settings.node_count));
+    let is_whole = matches!(part.runs, Runs::All);
+    let sweep =
+        wave::execute(vec![part], &options.directory, options.preflight, observer)?.swap_remove(0).sweep;
+    if is_whole && !sweep.records.is_empty()
+        || sweep.records.iter().any(|record| record.measured.attempts > 1)
+    {
+        let mut runs = SweepRuns::read_folder(&options.directory, Some(&sweep.spec), &sweep.records);
+        runs.gaps.may_lack_answer = false;
+        ledger::write(&options.directory, &runs)?;
     }
-    let cpu_before = children_cpu();
-    // Run the checks first, so that a sweep that cannot start does not remove an existing one.
-    if options.preflight || built.is_err() {
-        let checked = built.and_then(|()| runtime.block_on(checks::check(spec, &pending, &engine, options)));
-        // Ctrl-C also ends the programs that the checks start, which says nothing about those.
-        if checked.is_err() && runtime.block_on(is_stopping(options)) {
-            let sweep = SweepResult {
-                spec: spec.clone(),
-                records: Vec::new(),
-                planned: planned.len(),
-                stopped: true,
-            };
-            return Ok(Ended { sweep, end: End::Interrupted });
-        }
-        for note in checked? {
-            observer.on(Event::Noted(&note.to_string()))?;
-        }
-    }
-    // On the embedded engine, the preflight checks start exactly one node. The CPU time that they used is
-    // therefore the cost of starting a node.
-    let start_cost = children_cpu() - cpu_before;
-    let prepared = Prepared::open(spec, chosen, options)?;
-    runtime.block_on(prepared.run(engine, start_cost, may_stop, options, observer))
-}
-
-/// Returns the `planned` runs, but of a source only those that are not done, since each of the others costs a build.
-fn pending_of_source(planned: &[RunSpec], options: &Options) -> Vec<RunSpec> {
-    if options.kept_node.source().is_none() || options.existing == Existing::Replace {
-        return planned.to_vec();
-    }
-    let records = folder::records_in(&options.directory).unwrap_or_default();
-    resume::remaining(planned.to_vec(), &records, options.existing == Existing::RetryFailed).runs
-}
-
-/// Returns whether a stop is requested, allowing for a signal that a child has handled sooner than this process.
-async fn is_stopping(options: &Options) -> bool {
-    tokio::time::sleep(Duration::from_millis(50)).await;
-    options.stop.current() != Stop::No
-}
-
-impl Prepared {
-    async fn run(
-        mut self,
-        engine: Arc<Engine>,
-        start_cost: Duration,
-        may_stop: bool,
-        options: &Options,
-        observer: &mut impl Observer,
-    ) -> anyhow::Result<Ended> {
-        let Work { spec, remaining: Remaining { runs, tried, done }, planned, .. } = self.work;
-        let jobs = options.jobs_of(&engine, &spec.node);
-        let too_large = disk_warning(&runs, options);
-        let unsized_runs = if too_large.is_some() { 0 } else { runs.len() };
-        self.warnings.extend(too_large);
-        self.warnings.iter().try_for_each(|warning| observer.on(Event::Warned(warning)))?;
-        observer.on(Event::Planned(&Plan {
-            directory: &options.directory,
-            runs: runs.len(),
-            done,
-            jobs,
-            expected: options.interval(&engine, &runs, measured_duration(&engine, &runs, &self.records)),
-            replaced: options.existing == Existing::Replace,
-        }))?;
-        let list = list_jobs(&spec, runs, options)?;
-        let mut recorder = Recorder {
-            engine_version: match spec.backend() {
-                Backend::Runner(ClockKind::Simulated) => {
-                    format!("{}+sim{SIMULATOR_REVISION}", engine.version())
-                }
-                _ => engine.version().to_owned(),
-            },
-            latencies: self.latencies,
-            csv: &mut self.csv,
-            options,
-            tried,
-            unsized_runs,
-            records: self.records,
-            rule: may_stop.then(|| StoppingRule::new(&spec, options)),
-            futility: None,
-            saved: HashSet::new(),
-            observer,
-        };
-        let Options { deadline, latest_start, .. } = *options;
-        let schedule = Schedule {
-            pacing: options.pacing(&engine, &spec.node),
-            start_cost,
-            deadline,
-            latest_start,
-            guest: options.measured_jobs.guest(),
-        };
-        let ended = scheduler::execute(&engine, &list, &schedule, options.stop.clone(), &mut recorder).await;
-        recorder.observer.on(Event::Ended)?;
-        let Recorder { records, futility, .. } = recorder;
-        self.csv.sync()?;
-        let pacing = ended?;
-        if self.is_whole || records.iter().any(|record| record.measured.attempts > 1) {
-            let mut runs = SweepRuns::read_folder(&options.directory, Some(&spec), &records);
-            runs.gaps.may_lack_answer &= done > 0;
-            ledger::write(&options.directory, &runs)?;
-        }
-        if spec.backend().clock() == ClockKind::Real {
-            options.measured_jobs.set(pacing);
-        }
-        let stopped = options.stop.current() != Stop::No;
-        let end = if stopped { End::Interrupted } else { futility.map_or(End::Finished, End::Futile) };
-        Ok(Ended { sweep: SweepResult { spec, records, planned, stopped }, end })
-    }
+    Ok(sweep)
 }
 
 /// Turns each run into a [`Job`] by adding its node command, name and directory.
@@ -416,6 +278,7 @@ fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow:
             node,
             name: names.run(&run),
             directory: options.directory.join(RUNS_FOLDER).join(names.directory(&run)),
+            max_messages: None,
             run,
         })
     };

@@ -2,8 +2,7 @@
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-use std::sync::mpsc::Sender;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -90,7 +89,7 @@ pub struct MeasuredJobs(BetweenSweeps);
 #[derive(Clone, Debug, Default)]
 struct BetweenSweeps {
     pacing: Arc<Mutex<Option<Pacing>>>,
-    guest: Option<Sender<()>>,
+    start_cost: Arc<OnceLock<Duration>>,
 }
 
 impl MeasuredJobs {
@@ -102,13 +101,13 @@ impl MeasuredJobs {
         *self.0.pacing.lock().unwrap_or_else(PoisonError::into_inner) = Some(pacing);
     }
 
-    /// Returns what lets a run of another sweep begin; see [`super::guest`].
-    pub(super) fn guest(&self) -> Option<Sender<()>> {
-        self.0.guest.clone()
+    /// Returns the CPU time that starting a node takes, as the preflight checks have measured it.
+    pub(super) fn start_cost(&self) -> Duration {
+        self.0.start_cost.get().copied().unwrap_or_default()
     }
 
-    pub(super) fn invite(&mut self, guest: Sender<()>) {
-        self.0.guest = Some(guest);
+    pub(super) fn set_start_cost(&self, cost: Duration) {
+        self.0.start_cost.get_or_init(|| cost);
     }
 }
 

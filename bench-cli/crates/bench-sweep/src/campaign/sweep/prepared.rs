@@ -16,6 +16,7 @@ use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
     resume,
 };
+use crate::analysis::runs::Design;
 use crate::campaign::answer::removal;
 use crate::engine::Backend;
 use crate::record::csv_file::{CsvFile, Rows};
@@ -32,8 +33,6 @@ pub(super) struct Prepared {
     pub csv: CsvFile,
     pub latencies: Option<LatencyFile>,
     pub records: Vec<RunRecord>,
-    /// Whether the sweep runs its whole grid, and not only chosen runs.
-    pub is_whole: bool,
     /// Warnings about the state of the folder, to show before the first run.
     pub warnings: Vec<String>,
 }
@@ -164,7 +163,7 @@ impl Work {
             }
             let node =
                 spec.backend().spawns_process().then_some(program.as_path()).filter(|_| source.is_none());
-            let origin = origin(options, (node, users), there, records.is_empty())?;
+            let origin = origin(options, (node, users), there, !has_runs(directory, records))?;
             let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
             anyhow::Ok(Work { spec, extension, remaining, planned, origin, upgraded })
         };
@@ -235,7 +234,7 @@ impl Prepared {
         let ledger = if replace { None } else { Ledger::read(directory)? };
         folder::write_spec(directory, &work.spec, &build, is_whole, ledger.as_ref())?;
         if let Some(source) = options.kept_node.source() {
-            store_provenance(source, directory, !records.is_empty())?;
+            store_provenance(source, directory, has_runs(directory, &records))?;
         }
         if spec.backend().spawns_process() && !directory.join(IGNORE_FILE).exists() {
             // The sweep does not need it, so a full disk is no error here.
@@ -253,8 +252,16 @@ impl Prepared {
             origin.write(directory)?;
         }
         warnings.extend(work.upgraded.iter().map(|warning| format!("warning: {warning}")));
-        Ok(Prepared { work, csv, latencies: latencies.ok(), records, is_whole, warnings })
+        Ok(Prepared { work, csv, latencies: latencies.ok(), records, warnings })
     }
+}
+
+/// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
+fn has_runs(directory: &Path, rows: &[RunRecord]) -> bool {
+    let probes = [Design::OWN, Design::BATCHER]
+        .map(|design| directory.join(design.folder()).join(Design::PROBES_FOLDER));
+    !rows.is_empty()
+        || probes.iter().any(|folder| folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0))
 }
 
 /// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.
@@ -263,7 +270,8 @@ impl Prepared {
 /// If the folder's `records` have measured another source.
 fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -> anyhow::Result<Origin> {
     let now = source.provenance();
-    let own = Origin::read(&options.directory).ok().flatten().filter(|_| !records.is_empty());
+    let own =
+        Origin::read(&options.directory).ok().flatten().filter(|_| has_runs(&options.directory, records));
     let changed = stored_provenance(&options.directory).map(|stored| stored.differences(&now));
     if let Some(own) = own {
         let names = changed.as_ref().map(|files| format!(" ({})", first_names(files, 3))).unwrap_or_default();

@@ -11,7 +11,7 @@ use bench_test::explain::EXPLANATION_FILE;
 use bench_test::options::engine::ClockKind;
 use bench_test::page::RunPage;
 
-use super::scheduler::{Completed, Events, Job};
+use super::scheduler::{Completed, Job};
 use super::stopping::{Futility, StoppingRule};
 use super::{Event, Observer, Options, VERSION, space};
 use super::{ensure_not_rebuilt, kept_node, replaced};
@@ -31,7 +31,7 @@ pub(super) struct Recorder<'a, O> {
     pub csv: &'a mut CsvFile,
     pub options: &'a Options,
     /// The number of attempts at each run before the sweep was resumed, by run index.
-    pub tried: Vec<u32>,
+    pub tried: &'a [u32],
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
     pub unsized_runs: usize,
     pub records: Vec<RunRecord>,
@@ -40,15 +40,11 @@ pub(super) struct Recorder<'a, O> {
     pub rule: Option<StoppingRule<'a>>,
     /// Why `rule` has stopped the sweep.
     pub futility: Option<Futility>,
-    pub observer: &'a mut O,
+    pub observer: O,
 }
 
-impl<O: Observer> Events for Recorder<'_, O> {
-    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
-        self.observer.on(event)
-    }
-
-    fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
+impl<O: Observer> Recorder<'_, O> {
+    pub fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
         let current = self.options.kept_node.current(&job.node.bin, Some(index))?;
         if current.is_first_copy {
             self.observer.on(Event::Warned(&format!(
@@ -59,11 +55,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
         Ok(NodeCommand { bin: current.program, ..job.node.clone() })
     }
 
-    fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool {
-        self.options.kept_node.was_one_build(index, is_ok)
-    }
-
-    fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
+    pub fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
         if !self.saved.contains(&index) && self.tried[index] == 0 {
             return Ok(());
         }
@@ -78,7 +70,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
         Ok(())
     }
 
-    fn discarded(
+    pub fn discarded(
         &mut self,
         index: usize,
         job: &Job,
@@ -96,7 +88,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
         self.observer.on(Event::Abandoned(index))
     }
 
-    fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+    pub fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
         let leaves_files = job.run.backend().spawns_process();
         let kept = !leaves_files || self.options.keep.keeps(completed.finished.outcome.status());
         let mut measured = self.measured(job, completed);
@@ -143,17 +135,12 @@ impl<O: Observer> Events for Recorder<'_, O> {
         // The rule has counted a failure that is repeated. Only a run that passes alone undoes its verdict.
         let is_news = if is_repeated { record.is_ok() } else { self.futility.is_none() };
         if let Some(rule) = self.rule.as_mut().filter(|_| is_news) {
-            self.futility = rule.check(&self.records, completed.finished.outcome.cause(), self.observer)?;
+            self.futility =
+                rule.check(&self.records, completed.finished.outcome.cause(), &mut self.observer)?;
         }
         Ok(())
     }
 
-    fn is_futile(&self) -> bool {
-        self.futility.is_some()
-    }
-}
-
-impl<O: Observer> Recorder<'_, O> {
     /// Returns the path of the log in a run's `directory`, from the sweep's folder.
     fn log_in(&self, directory: &Path) -> String {
         let directory = directory.strip_prefix(&self.options.directory).unwrap_or(directory);

@@ -15,6 +15,7 @@ use super::VERSION;
 use super::scheduler::MAX_ATTEMPTS;
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
+use crate::spec::run::ConfigurationId;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 
 /// The advice for a folder that holds an incompatible sweep.
@@ -30,6 +31,21 @@ pub(super) struct Remaining {
     pub tried: Vec<u32>,
     /// The number of planned runs that are already done.
     pub done: usize,
+}
+
+impl Remaining {
+    /// Leaves out the runs that are not `wanted`.
+    pub fn retain(&mut self, wanted: &HashSet<(ConfigurationId, u32)>) {
+        let pending = std::mem::take(&mut self.runs).into_iter().zip(std::mem::take(&mut self.tried));
+        (self.runs, self.tried) = pending.filter(|(run, _)| wanted.contains(&run.slot())).unzip();
+    }
+}
+
+/// Returns the runs among `records` that resuming repeats.
+pub(crate) fn runs_to_repeat(records: &[RunRecord], retry_failed: bool) -> Vec<RunSpec> {
+    let doubtful: Vec<RunRecord> =
+        records.iter().filter(|record| !record.is_ok() || record.is_late()).cloned().collect();
+    remaining(doubtful.iter().map(|record| record.run.clone()).collect(), &doubtful, retry_failed).runs
 }
 
 /// Indexes records by the identity of their run.

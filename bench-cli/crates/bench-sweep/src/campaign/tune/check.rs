@@ -3,16 +3,15 @@
 
 use std::path::{Path, PathBuf};
 
-use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict};
 use crate::analysis::passing::{Judge, Judgement, NextRun};
-use crate::analysis::{Advice, Series, Warning};
+use crate::analysis::plan::{Batch, Wave};
+use crate::analysis::runs::{self, Design, Purpose};
+use crate::analysis::{Advice, Series, SweepRuns, Warning};
 use crate::campaign::answer::manifest::Manifest;
-use crate::campaign::sweep::SweepResult;
-use crate::campaign::sweep::guest;
-use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, Options, StoredSweep, folder};
+use crate::campaign::sweep::{CSV_FILE, Event, Observer, StoredSweep};
 use crate::record::RunRecord;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::{Limits, Names, SweepSpec};
@@ -20,45 +19,98 @@ use crate::spec::{Limits, Names, SweepSpec};
 /// The number of runs in the first batch of a check.
 const FIRST_CHECK_RUNS: u32 = 4;
 
-/// How a check ended.
-pub(super) enum Check {
+/// A check in progress.
+pub(super) struct Check {
+    pub leader: usize,
+    /// Its repetitions are the runs that have been asked for so far.
+    pub sweep: SweepSpec,
+    folder: PathBuf,
+    had_headroom: bool,
+}
+
+/// What the runs of a check show so far.
+pub(super) enum Checked {
+    NeedsMoreRuns,
     Confirmed(Box<Recommendation>),
     Refuted,
     /// The budget ran out before the check reached a verdict.
     Unfinished,
-    Interrupted,
+}
+
+impl Check {
+    pub(super) fn wave(&self) -> anyhow::Result<Wave> {
+        let batch = Batch::new(Design::OWN, Purpose::Check, self.sweep.clone(), self.sweep.runs()?);
+        Ok(Wave::new("", Batch { folder: self.folder.clone(), ..batch }))
+    }
 }
 
 impl Tuner<'_> {
-    /// Checks the leader by running it with fresh seeds on the engine that the user asked for.
-    pub(super) fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
-        let Some(predicted) = &self.race.candidates[leader].assessed else { return Ok(Check::Refuted) };
-        let name = if self.race.follows_grid { self.name(leader) } else { describe(predicted) };
+    /// Plans runs of the leader on the engine that the user asked for. Their seeds differ from those of the race and of
+    /// earlier checks.
+    pub(super) fn begin_check(
+        &self,
+        leader: usize,
+        attempts: &SweepRuns,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<Check> {
+        let candidate = &self.race.candidates[leader];
         self.report(0, Some(leader), observer)?;
-        observer.on(Event::Noted(&format!("check: {name}")))?;
-        let had_headroom = self.race.has_headroom(leader);
-        let mut sweep = self.check_spec(leader);
-        let ended = self.run_check(leader, &mut sweep, observer)?;
-        if ended.stopped {
-            return Ok(Check::Interrupted);
+        observer.on(Event::Noted(&format!(
+            "check: {}",
+            candidate.assessed.as_ref().map(describe).unwrap_or_default()
+        )))?;
+        let planned = self.spec.sweep.grid.repetitions;
+        // Start with a few runs, since a bad configuration usually fails early.
+        let mut sweep =
+            self.race.space.sweep_of(std::iter::once(&candidate.point), planned.min(FIRST_CHECK_RUNS));
+        sweep.engine = self.spec.sweep.engine;
+        sweep.seed = sweep.seed.wrapping_sub(u64::from(planned) * (self.checks.len() as u64 + 1));
+        let folder = check_folder(&attempts.checks, &sweep);
+        Ok(Check { leader, sweep, folder, had_headroom: self.race.has_headroom(leader) })
+    }
+
+    /// Returns the number of runs that `check` should have next, unless its `fresh` ones are enough.
+    fn more_runs(&mut self, check: &Check, fresh: &[RunRecord]) -> Option<u32> {
+        let limits = self.spec.limits;
+        let asked = check.sweep.grid.repetitions;
+        let planned = self.spec.sweep.grid.repetitions;
+        if asked < planned && are_within(&limits, fresh) {
+            return Some(planned.min(2 * asked));
         }
-        let fresh = ended.records;
+        // Close to a limit, a prediction interval needs more runs.
+        let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
+        (!check.had_headroom && asked < most && needs_more_runs(&limits, fresh))
+            .then(|| most.min(asked + FIRST_CHECK_RUNS))
+    }
+
+    /// Judges the runs that `check` has, and asks for more if they do not decide it.
+    pub(super) fn examine(
+        &mut self,
+        check: &mut Check,
+        attempts: &SweepRuns,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<Checked> {
+        let stored = attempts.checks.iter().find(|stored| stored.folder == check.folder);
+        let fresh = stored.map(|stored| stored.runs.clone()).unwrap_or_default();
+        if let Some(runs) = self.more_runs(check, &fresh) {
+            check.sweep.grid.repetitions = runs;
+            return Ok(Checked::NeedsMoreRuns);
+        }
         for warning in Warning::timing(&Series::group(&fresh)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
-        self.read_failures()?;
-        self.race.take_fresh(leader, &fresh);
+        self.race.take_fresh(check.leader, &fresh);
         self.checks.push(fresh.clone());
 
         let limits = self.spec.limits;
-        let is_cut = fresh.len() < sweep.grid.repetitions as usize;
+        let is_cut = fresh.len() < check.sweep.grid.repetitions as usize;
         let Some(assessed) = assess(&fresh, limits) else {
-            return Ok(if is_cut { Check::Unfinished } else { Check::Refuted });
+            return Ok(if is_cut { Checked::Unfinished } else { Checked::Refuted });
         };
         // A candidate that was chosen for its headroom must keep it. Any other needs its prediction interval.
-        let next_run = if self.race.has_headroom(leader) && !is_cut {
+        let next_run = if self.race.has_headroom(check.leader) && !is_cut {
             NextRun::Within
-        } else if had_headroom {
+        } else if check.had_headroom {
             NextRun::Unknown
         } else {
             NextRun::from(assessed.verdict)
@@ -66,12 +118,13 @@ impl Tuner<'_> {
         let judgement = judge_results(&self.race.judge, &limits, &fresh, next_run);
         let assessed = named_as_searched(assessed, self.race.records(), &fresh[0]);
         if judgement == Judgement::Passed {
+            let mut sweep = check.sweep.clone();
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             let configuration = Assessed { verdict: judgement.verdict(), ..assessed };
-            return Ok(Check::Confirmed(Box::new(Recommendation { configuration, sweep })));
+            return Ok(Checked::Confirmed(Box::new(Recommendation { configuration, sweep })));
         }
         if is_cut && judgement.is_within_limits() {
-            return Ok(Check::Unfinished);
+            return Ok(Checked::Unfinished);
         }
         let missed = largest_miss(&limits, &fresh);
         let why = match judgement {
@@ -81,100 +134,32 @@ impl Tuner<'_> {
         };
         observer
             .on(Event::Noted(&format!("the check does not confirm {}: {why}", assessed.configuration())))?;
-        self.race.refute(leader, missed);
-        Ok(Check::Refuted)
-    }
-
-    /// Returns a sweep of the leader alone, whose seeds differ from those of the race and of earlier checks.
-    fn check_spec(&self, leader: usize) -> SweepSpec {
-        let point = &self.race.candidates[leader].point;
-        let mut sweep = self.race.space.sweep_of(std::iter::once(point), self.spec.sweep.grid.repetitions);
-        sweep.engine = self.spec.sweep.engine;
-        let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
-        sweep.seed = sweep.seed.wrapping_sub(earlier);
-        sweep
-    }
-
-    /// Executes the first runs of a check, and beside them the run that would otherwise need a round of its own.
-    fn run_first_fresh(
-        &self,
-        sweep: &SweepSpec,
-        options: &Options,
-        observer: &mut impl Observer,
-    ) -> anyhow::Result<SweepResult> {
-        let run = sweep.first_run()?;
-        let has_room = options
-            .measured_jobs
-            .get()
-            .is_some_and(|pacing| pacing.has_room(run.batch_timeout, sweep.run_count() + 1));
-        match self.beside_check.filter(|_| has_room && !options.directory.exists()) {
-            Some(beside) => guest::share_wave(
-                options,
-                |options, waiting| beside(&run, options, waiting),
-                |options| sweep::run(sweep, options, observer),
-            ),
-            None => sweep::run(sweep, options, observer),
-        }
-    }
-
-    /// Executes the check `sweep`, and sets its repetitions to the number of runs that were asked for in the end.
-    fn run_check(
-        &mut self,
-        leader: usize,
-        sweep: &mut SweepSpec,
-        observer: &mut impl Observer,
-    ) -> anyhow::Result<SweepResult> {
-        let limits = self.spec.limits;
-        let options =
-            Options { directory: check_folder(&self.options.directory, sweep)?, ..self.options.clone() };
-        let each = if sweep.engine == self.outlook.engine {
-            self.run_duration(self.race.candidates[leader].records.iter())
-                .or_else(|| self.run_duration(self.race.records()))
-        } else {
-            None
-        };
-        let observer = &mut Measured { observer, each };
-        // Start with a few runs and keep doubling, since a bad configuration usually fails early.
-        let planned = sweep.grid.repetitions;
-        sweep.grid.repetitions = planned.min(FIRST_CHECK_RUNS);
-        let mut ended = self.run_first_fresh(sweep, &options, observer)?;
-        while sweep.grid.repetitions < planned && !ended.stopped && are_within(&limits, &ended.records) {
-            sweep.grid.repetitions = planned.min(2 * sweep.grid.repetitions);
-            ended = sweep::run(sweep, &options, observer)?;
-        }
-        if self.race.has_headroom(leader) {
-            return Ok(ended);
-        }
-        // Close to a limit, a prediction interval needs more runs.
-        let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
-        while sweep.grid.repetitions < most && !ended.stopped && needs_more_runs(&limits, &ended.records) {
-            sweep.grid.repetitions = most.min(sweep.grid.repetitions + FIRST_CHECK_RUNS);
-            ended = sweep::run(sweep, &options, observer)?;
-        }
-        Ok(ended)
+        self.race.refute(check.leader, missed);
+        Ok(Checked::Refuted)
     }
 }
 
 /// Lists the `check-N` folders of the search in `directory`.
 pub(crate) fn check_folders(directory: &Path) -> Vec<PathBuf> {
     (1..)
-        .map(|number| directory.join(folder_name(number)))
+        .map(|number| directory.join(runs::Check::folder_name(number)))
         .take_while(|check| check.join(SPEC_FILE).exists() || check.join(CSV_FILE).exists())
         .collect()
 }
 
-/// Returns the first `check-N` folder in `directory` that is unused, or already holds the check `sweep`.
-pub(crate) fn check_folder(directory: &Path, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
-    let used = check_folders(directory);
-    for check in &used {
-        let Some(mut there) = folder::spec_in(check)? else { continue };
-        (there.grid.repetitions, there.limits) = (sweep.grid.repetitions, sweep.limits.clone());
-        (there.axis, there.label) = (sweep.axis.clone(), sweep.label.clone());
-        if there == *sweep {
-            return Ok(check.clone());
-        }
-    }
-    Ok(directory.join(folder_name(used.len() as u32 + 1)))
+/// Returns the folder of the one among the `stored` checks that is `sweep`, or else a new one.
+pub(crate) fn check_folder(stored: &[runs::Check], sweep: &SweepSpec) -> PathBuf {
+    let same = stored.iter().find(|check| {
+        let mut spec = SweepSpec {
+            limits: sweep.limits.clone(),
+            axis: sweep.axis.clone(),
+            label: sweep.label.clone(),
+            ..check.spec.clone()
+        };
+        spec.grid.repetitions = sweep.grid.repetitions;
+        spec == *sweep
+    });
+    same.map_or_else(|| runs::Check::folder_name(stored.len() + 1).into(), |check| check.folder.clone())
 }
 
 /// Judges those of `records` that say something about the node. Further runs take the place of the others.
@@ -239,7 +224,7 @@ pub struct StoredCheck {
 /// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
 /// search did. A folder that holds no search has none.
 pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
-    let folders = (1..).map(folder_name).take_while(|name| directory.join(name).is_dir());
+    let folders = (1..).map(runs::Check::folder_name).take_while(|name| directory.join(name).is_dir());
     let manifest = Manifest::read(directory).ok().flatten();
     let read = |folder: String| {
         let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
@@ -257,8 +242,4 @@ pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -
 pub(super) fn confirmed_folders(directory: &Path, limits: Limits) -> Vec<PathBuf> {
     let checks = stored_checks(directory, &[], limits);
     checks.iter().filter(|check| check.is_confirmed).map(|check| directory.join(&check.folder)).collect()
-}
-
-pub(super) fn folder_name(number: u32) -> String {
-    format!("check-{number}")
 }

@@ -2,8 +2,8 @@
 //! checked with fresh runs.
 //!
 //! ```text
-//! SweepSpec ─► Space ─► Race ── next runs ──► sweep::run_chosen ──► DIR/sweep.csv ──► Race …
-//!                        └──── winner ──► sweep::run ──► DIR/check-1 ──► confirmed, or back to the race
+//! SweepSpec ─► Space ─► Race ── next runs ──► a wave ──► DIR/sweep.csv ──► Race …
+//!                        └──── winner ──► a wave ──► DIR/check-1 ──► confirmed, or back to the race
 //! ```
 //!
 //! The next runs depend only on the records so far. Repeating the command therefore resumes an interrupted
@@ -14,7 +14,7 @@
 //! | `scenarios` | gives each combination of settings its own search |
 //! | `space` | defines the configurations to choose from |
 //! | `race` | decides what to measure next |
-//! | `rounds` | executes the runs that the race asks for |
+//! | `rounds` | plans the waves: rounds and checks in turn |
 //! | `reuse` | starts from the runs of an earlier sweep |
 //! | `progress` | reports the runs so far and the best result |
 //! | `check` | confirms or refutes the leader |
@@ -34,35 +34,34 @@ mod scenarios;
 mod space;
 
 use std::collections::HashSet;
+use std::fs;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
-use self::check::Check;
 pub use self::check::{StoredCheck, stored_checks};
 pub(super) use self::check::{check_folder, check_folders};
 use self::confirmed::ConfirmedBefore;
 #[doc(hidden)]
 pub use self::edge::Edge;
+use self::progress::Measured;
 use self::race::{Cost, Race};
+use self::rounds::Stage;
 #[doc(hidden)]
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
-use super::sweep;
-use super::sweep::ledger;
-use super::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
+use super::answer::waves;
+use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult, folder, ledger};
 use crate::analysis::advice::{Assessed, PROOF};
-use crate::analysis::passing::Judge;
-use crate::analysis::runs::{Purpose, Searcher};
+use crate::analysis::plan::Wave;
+use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::analysis::{Metric, SweepRuns};
-use crate::campaign::sweep::guest::Waiting;
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
@@ -240,87 +239,36 @@ fn search(
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
     let mut search = Tuner::new(spec, whole, options)?;
+    let mut attempts = SweepRuns::default();
     if search.resumes() {
         search.recall(&check::confirmed_folders(&options.directory, spec.limits))?;
+        attempts = SweepRuns::read_so_far(&options.directory)?;
     }
     if let Some(given) = given {
-        search.reuse(given, observer)?;
+        search.reuse(given, &mut attempts, observer)?;
     }
-    search.read_failures()?;
     if let Some(Budget::Time(time)) = spec.budget {
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
     }
-    let result = finish(search, observer)?;
-    let unfinished = (result.ending == Ending::Interrupted).then_some(Searcher::Tune);
-    ledger::update(&options.directory, |runs| runs.gaps.search = unfinished)?;
-    Ok(result)
-}
-
-/// What a search after a grid starts from.
-pub(super) struct Start<'a> {
-    pub folder: &'a Path,
-    pub grid: &'a Grid,
-    /// The runs of the grid, and of the source as it is written.
-    pub runs: &'a [RunRecord],
-    /// Whether the search may try batch timeouts beyond the grid's.
-    pub is_open: bool,
-    /// The folders of the checks that have confirmed a configuration, oldest first.
-    pub confirmed: &'a [PathBuf],
-    pub beside_check: Option<BesideCheck<'a>>,
-}
-
-/// Makes one further run of a configuration whose check has room for it in its wave.
-pub(super) type BesideCheck<'a> = &'a (dyn Fn(&RunSpec, &Options, &mut Waiting) + Sync);
-
-/// Continues from the runs of a grid along the batch timeout.
-pub(super) fn follow_line(
-    spec: &TuneSpec,
-    start: &Start<'_>,
-    options: &Options,
-    observer: &mut impl Observer,
-) -> anyhow::Result<TuneResult> {
-    let mut search = Tuner::new(spec, start.grid, options)?;
-    search.race.space.is_open = start.is_open;
-    search.beside_check = start.beside_check;
-    search.root = start.folder.to_owned();
-    search.read_failures()?;
-    search.recall(start.confirmed)?;
-    search.follow(start.runs)?;
-    finish(search, observer)
-}
-
-/// Races and checks in turn, until a check confirms the leader.
-fn finish(mut search: Tuner<'_>, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
-    let mut ending = search.race(observer)?;
-    let mut confirmed = None;
-    while ending != Ending::Interrupted && search.checks.len() < MAX_CHECKS {
-        let Some(leader) = search.next_to_check(ending) else { break };
-        if search.unspent(0) == 0 {
-            ending = Ending::Budget;
+    while let Some(wave) = search.plan(&attempts, observer)? {
+        let mut observer = Measured { observer, each: search.expected_duration() };
+        if search.execute(&wave, &mut attempts, &mut observer)? {
+            search.ending = Ending::Interrupted;
             break;
         }
-        match search.check(leader, observer)? {
-            Check::Confirmed(recommendation) => {
-                confirmed = Some(*recommendation);
-                break;
-            }
-            Check::Refuted => {
-                search.after_refutation(leader);
-                ending = search.race(observer)?;
-            }
-            Check::Unfinished => {
-                ending = Ending::Budget;
-                break;
-            }
-            Check::Interrupted => ending = Ending::Interrupted,
-        }
+        // Only the first round needs the preflight checks.
+        search.options.preflight = false;
     }
+    let stopped = search.ending == Ending::Interrupted;
+    attempts.gaps.search = stopped.then_some(Searcher::Tune);
+    ledger::write(&options.directory, &attempts)?;
+    let records = attempts.grid().to_vec();
     Ok(TuneResult {
-        recommended: confirmed.or_else(|| search.still_confirmed()),
-        ending,
+        recommended: search.confirmed.take().or_else(|| search.still_confirmed()),
+        ending: search.ending,
         tried: search.race.candidates.len(),
         checks: search.checks.iter().map(Vec::len).sum(),
-        searched: search.ended(ending)?,
+        searched: SweepResult { planned: records.len(), spec: search.tried(&attempts), records, stopped },
     })
 }
 
@@ -328,7 +276,7 @@ fn finish(mut search: Tuner<'_>, observer: &mut impl Observer) -> anyhow::Result
 /// repetitions than its spec asks for.
 pub fn is_search(sweep: &StoredSweep) -> bool {
     let repetitions = sweep.spec.as_ref().map_or(u32::MAX, |spec| spec.grid.repetitions);
-    sweep.csv.with_file_name(check::folder_name(1)).is_dir()
+    sweep.csv.with_file_name(Check::folder_name(1)).is_dir()
         || sweep.records.iter().any(|record| record.run.repetition > repetitions)
 }
 
@@ -340,16 +288,15 @@ struct Tuner<'a> {
     options: Options,
     outlook: Outlook,
     race: Race,
-    /// Whether the first round, a coarse grid over the search space, has been started.
-    has_begun: bool,
+    stage: Stage,
+    /// Why the last round has ended.
+    ending: Ending,
+    confirmed: Option<Recommendation>,
     /// The identities of the runs that come from an earlier sweep.
     reused: HashSet<RunSpec>,
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
     confirmed_before: Option<ConfirmedBefore>,
-    beside_check: Option<BesideCheck<'a>>,
-    /// The folder of the sweep that the search belongs to.
-    root: PathBuf,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
@@ -366,38 +313,42 @@ impl<'a> Tuner<'a> {
             options: options.clone(),
             outlook,
             race: Race::new(spec.space(options), spec.limits, spec.minimize, cost),
-            has_begun: false,
+            stage: Stage::Racing { is_first: true },
+            ending: Ending::Settled,
+            confirmed: None,
             reused: HashSet::new(),
             checks: Vec::new(),
             confirmed_before: None,
-            beside_check: None,
-            root: options.directory.clone(),
             ends: None,
         })
     }
 
-    /// Returns the index of the candidate to check, after the race has ended as `ending` says.
-    fn next_to_check(&self, ending: Ending) -> Option<usize> {
-        let leader = match ending {
-            // A small budget may end the race before any candidate has a verdict. The check then gives one.
-            Ending::Budget => self.race.best_so_far()?,
-            Ending::Settled | Ending::Interrupted => self.race.leader()?,
-        };
-        self.is_worth_a_check(leader).then_some(leader)
-    }
-
-    /// Tells the race of the failures that it does not meet among its own runs.
-    fn read_failures(&mut self) -> anyhow::Result<()> {
-        if self.resumes() {
-            let runs = SweepRuns::read_so_far(&self.root)?;
-            let mut failures = runs.failures();
-            failures.retain(|failure| {
-                failure.attempt.retried.is_some()
-                    || !matches!(failure.attempt.purpose, Purpose::Search | Purpose::Check)
-            });
-            self.race.judge = Judge::new(&failures);
+    /// Executes `wave`, and reads the folder into `attempts`. The first wave replaces an earlier search, if the user has
+    /// asked for that. Returns whether the user has stopped the search.
+    fn execute(
+        &mut self,
+        wave: &Wave,
+        attempts: &mut SweepRuns,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<bool> {
+        let directory = self.options.directory.clone();
+        let earlier = if self.resumes() { Vec::new() } else { check_folders(&directory) };
+        if !self.resumes() {
+            folder::ensure_owned_by_sweep(&directory, &earlier)?;
         }
-        Ok(())
+        let ended = waves::execute_batches(wave, &self.options, observer)?.sweep;
+        if ended.stopped && ended.records.is_empty() && !self.resumes() {
+            return Ok(true);
+        }
+        self.options.existing = Existing::Resume;
+        for check in earlier {
+            fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
+        }
+        *attempts = match wave.batches[0].purpose {
+            Purpose::Check => SweepRuns::read_folder(&directory, attempts.spec.as_ref(), attempts.grid()),
+            _ => SweepRuns::read_folder(&directory, Some(&ended.spec), &ended.records),
+        };
+        Ok(ended.stopped)
     }
 
     /// Returns whether the records in the folder are kept, as opposed to replaced.

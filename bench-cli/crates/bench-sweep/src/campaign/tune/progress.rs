@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_harness::plural::count;
 
-use super::{Budget, Tuner};
+use super::{Budget, Stage, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::campaign::sweep::{Event, Observer, Plan};
 use crate::record::RunRecord;
@@ -38,18 +38,19 @@ fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<D
 impl Tuner<'_> {
     /// Returns the duration to expect of a run, from those of `records` that this search executed. Reused
     /// runs may come from a busier machine.
-    pub(super) fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+    fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
         recent_duration(records.filter(|record| !self.reused.contains(&record.run.identity())))
     }
 
-    /// Names a candidate by its values.
-    pub(super) fn name(&self, index: usize) -> String {
-        self.race.candidates[index]
-            .point
-            .iter()
-            .map(|choice| choice.text.as_str())
-            .collect::<Vec<_>>()
-            .join(", ")
+    /// Returns the duration to expect of a run of the wave that was planned last.
+    pub(super) fn expected_duration(&self) -> Option<Duration> {
+        match &self.stage {
+            Stage::Checking(check) if check.sweep.engine != self.outlook.engine => None,
+            Stage::Checking(check) => self
+                .run_duration(self.race.candidates[check.leader].records.iter())
+                .or_else(|| self.run_duration(self.race.records())),
+            _ => self.run_duration(self.race.records()),
+        }
     }
 
     /// Returns the number of runs that the search has executed, including checks.
@@ -65,7 +66,7 @@ impl Tuner<'_> {
         best: Option<usize>,
         observer: &mut impl Observer,
     ) -> anyhow::Result<()> {
-        if self.race.records().next().is_none() || self.race.follows_grid {
+        if self.race.records().next().is_none() {
             return Ok(());
         }
         let done = match self.spec.budget {

@@ -107,8 +107,6 @@ pub(super) struct Race {
     pub checked: usize,
     /// The runs that refuted checks have added to the usual number of runs.
     extra_runs: usize,
-    /// Whether the race continues a whole grid, and so only moves the batch timeout.
-    pub follows_grid: bool,
 }
 
 /// The relative standard deviation of the minimised metric, pooled over all candidates.
@@ -138,7 +136,6 @@ impl Race {
             reused: 0,
             checked: 0,
             extra_runs: 0,
-            follows_grid: false,
         }
     }
 

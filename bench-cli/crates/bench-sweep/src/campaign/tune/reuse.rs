@@ -9,7 +9,7 @@ use super::space::Configuration;
 use crate::analysis::SweepRuns;
 use crate::campaign::merge::relocate_log;
 use crate::campaign::sweep::origin::Origin;
-use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, Options, StoredSweep};
+use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, StoredSweep};
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
@@ -32,7 +32,12 @@ impl<O: Observer> Observer for Opening<'_, O> {
 impl Tuner<'_> {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
     /// same build of the node.
-    pub(super) fn reuse(&mut self, given: &StoredSweep, observer: &mut impl Observer) -> anyhow::Result<()> {
+    pub(super) fn reuse(
+        &mut self,
+        given: &StoredSweep,
+        attempts: &mut SweepRuns,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<()> {
         let name = given.csv.display();
         let (points, mut records) = self.matching(&given.records)?;
         if records.is_empty() {
@@ -40,8 +45,9 @@ impl Tuner<'_> {
             return observer.on(Event::Warned(&why));
         }
         // Execute an empty sweep, which creates the folder and records the node's build in it.
-        let options = Options { preflight: false, ..self.options.clone() };
-        self.sweep_in_folder(Vec::new(), &options, &mut Opening(observer))?;
+        let preflight = std::mem::replace(&mut self.options.preflight, false);
+        self.execute(&self.round(Vec::new(), attempts), attempts, &mut Opening(observer))?;
+        self.options.preflight = preflight;
         if !self.is_same_build(given, &records)? {
             let why =
                 format!("warning: no run of {name} is reused: the node may have been built again since");
@@ -51,24 +57,16 @@ impl Tuner<'_> {
         for record in &mut records {
             relocate_log(record, &given.csv.with_file_name(""), &self.options.directory);
         }
-        let records = self.copy(records)?;
+        let records = self.copy(records, attempts)?;
         sweep::ledger::inherit(
             &self.options.directory,
             &SweepRuns::read(given),
             &given.csv.with_file_name(""),
         )?;
+        *attempts = SweepRuns::read_so_far(&self.options.directory)?;
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();
         observer.on(Event::Noted(&format!("reusing {} of {name}", count(records.len(), "run"))))?;
-        self.race.take(records);
-        Ok(())
-    }
-
-    /// Starts from the runs of a whole grid, which stay in their own folder.
-    pub(super) fn follow(&mut self, grid: &[RunRecord]) -> anyhow::Result<()> {
-        let (points, records) = self.matching(grid)?;
-        self.race.enter(points)?;
-        (self.has_begun, self.race.follows_grid, self.race.reused) = (true, true, records.len());
         self.race.take(records);
         Ok(())
     }
@@ -111,9 +109,9 @@ impl Tuner<'_> {
 
     /// Appends to the search's CSV those `records` that it does not contain yet. Returns all of `records` as
     /// they are stored in that CSV.
-    fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
+    fn copy(&self, mut records: Vec<RunRecord>, attempts: &SweepRuns) -> anyhow::Result<Vec<RunRecord>> {
         let directory = &self.options.directory;
-        let parameters = ParameterColumns::of(&self.tried()?.outline()?);
+        let parameters = ParameterColumns::of(&self.tried(attempts).outline()?);
         let (mut csv, rows) = CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
         let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();
         let there: HashSet<RunSpec> = rows.records.iter().map(|record| record.run.identity()).collect();

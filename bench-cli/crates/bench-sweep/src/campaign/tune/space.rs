@@ -9,6 +9,7 @@ use bench_test::options::value::{Number, Value};
 use bench_test::source::Values;
 use bench_test::spacing::evenly_spaced;
 
+use crate::analysis::plan::timeout_step;
 use crate::spec::sample::{coordinates, sample};
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 
@@ -38,8 +39,6 @@ pub(super) struct Space {
     axes: Vec<Dimension>,
     /// The values that the node's source has. They may lie outside the given range.
     own: Vec<(String, Value)>,
-    /// Whether batch timeouts outside the given range may be tried.
-    pub is_open: bool,
 }
 
 impl Dimension {
@@ -114,14 +113,8 @@ impl Dimension {
 }
 
 /// Rounds a duration in milliseconds to a value that a person would write, in the direction of `safe`.
-pub(super) fn round_timeout(ms: f64, safe: f64) -> f64 {
-    let step = match ms {
-        ..30.0 => 1.0,
-        ..300.0 => 5.0,
-        ..1000.0 => 10.0,
-        ..3000.0 => 50.0,
-        _ => 100.0,
-    };
+fn round_timeout(ms: f64, safe: f64) -> f64 {
+    let step = timeout_step(ms);
     if safe < ms { ((ms / step).floor() * step).max(safe) } else { ((ms / step).ceil() * step).min(safe) }
 }
 
@@ -140,7 +133,7 @@ impl Space {
         });
         let axes =
             several.map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone())).collect();
-        Space { sweep: sweep.clone(), axes, own: own.to_vec(), is_open: false }
+        Space { sweep: sweep.clone(), axes, own: own.to_vec() }
     }
 
     fn own_choice(&self, axis: &Dimension) -> Option<Choice> {
@@ -165,9 +158,7 @@ impl Space {
             let is_between = axis.is_numeric
                 && (&axis.values[0].value..&axis.values[axis.values.len() - 1].value)
                     .contains(&&choice.value);
-            is_between
-                || axis.values.contains(choice)
-                || self.is_open && axis.parameter == Parameter::BatchTimeout
+            is_between || axis.values.contains(choice)
         })
     }
 

@@ -55,11 +55,10 @@ fn with_replaced(purpose: Purpose, record: RunRecord, reason: RetryReason) -> Sw
 fn with_last(purpose: Purpose, record: RunRecord) -> SweepRuns {
     let mut runs = correct(&steady("new"));
     match purpose {
-        Purpose::Check => runs.checks.push(Check {
-            goal: Limits::CHALLENGES[1].goal(),
-            runs: vec![record],
-            is_complete: true,
-        }),
+        Purpose::Check => {
+            let spec = record.run.as_fixed_sweep().unwrap_or_else(|| steady("new").spec.unwrap());
+            runs.checks.push(Check::new("check-1".into(), spec, vec![record]));
+        }
         _ => runs.add(purpose, [record]),
     }
     runs

@@ -5,7 +5,7 @@ use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_harness::settings::NodeCommand;
-use bench_test::runner::hold;
+use bench_test::runner::{budget, hold};
 
 use super::{Job, Schedule};
 use crate::engine::{Backend, Execute, RunRequest};
@@ -38,6 +38,10 @@ pub(super) fn prepare(
     if Backend::new(engine.kind(), &run.node).spawns_process() {
         make_empty(directory)
             .with_context(|| format!("cannot make the run's directory {}", directory.display()))?;
+    }
+    if let (Some(messages), Backend::Runner(_)) = (job.max_messages, run.backend()) {
+        let file = directory.join(budget::FILE);
+        fs::write(&file, messages.to_string()).with_context(|| format!("cannot write {}", file.display()))?;
     }
     Ok(RunRequest {
         run: run.clone(),

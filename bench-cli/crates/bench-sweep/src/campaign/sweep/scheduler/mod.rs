@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_test::parallel::cores;
-use bench_test::runner::hold;
+use bench_test::runner::{budget, hold};
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::sleep_until;
@@ -70,6 +70,8 @@ pub(super) struct Job {
     pub name: String,
     /// The run's directory, which is emptied before each attempt.
     pub directory: PathBuf,
+    /// The number of messages at which the run is cut short.
+    pub max_messages: Option<u64>,
 }
 
 /// Callbacks from the scheduler. Jobs are identified by their index in the job list.
@@ -106,6 +108,11 @@ pub(super) trait Events {
     fn is_futile(&self) -> bool {
         false
     }
+
+    /// Returns whether a run that has not started is still of use.
+    fn is_wanted(&self, _index: usize) -> bool {
+        true
+    }
 }
 
 /// The parallelism and time limits for executing runs.
@@ -119,8 +126,6 @@ pub(super) struct Schedule {
     pub deadline: Option<Duration>,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
-    /// Lets a run of another sweep begin with the first wave; see [`super::guest`].
-    pub guest: Option<std::sync::mpsc::Sender<()>>,
 }
 
 /// Executes `jobs` in order, until all have ended or `stop` is signalled. Returns the pace at the end.
@@ -212,6 +217,13 @@ impl<E: Execute> Scheduler<'_, E> {
 
     /// Takes the next run from the queue, if it may start now.
     fn admit(&mut self, events: &mut impl Events) -> anyhow::Result<Option<(usize, Option<Disturbance>)>> {
+        while self
+            .queue
+            .front()
+            .is_some_and(|&(index, _)| self.attempts[index] == 0 && !events.is_wanted(index))
+        {
+            self.queue.pop_front();
+        }
         let is_open = !self.queue.is_empty()
             && self.stop.current() == Stop::No
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
@@ -286,9 +298,6 @@ impl<E: Execute> Scheduler<'_, E> {
     fn release(&mut self) {
         if self.running.values().all(|run| run.active.phase != Phase::Starting) {
             self.running.values_mut().for_each(|run| run.hold = None);
-            if let Some(guest) = &self.schedule.guest {
-                let _ = guest.send(());
-            }
         }
     }
 
@@ -350,6 +359,9 @@ impl<E: Execute> Scheduler<'_, E> {
         let (job, attempts) = (&jobs[started.index], self.attempts[started.index]);
         let Ok(finished) = ended else {
             log::info!("run {} was stopped", job.name);
+            if let Ok(so_far) = std::fs::read_to_string(job.directory.join(budget::INTERRUPTED_FILE)) {
+                events.on(Event::Noted(&format!("{} was stopped: {}", job.name, so_far.trim())))?;
+            }
             return events.on(Event::Abandoned(started.index));
         };
         let (status, reason) = (finished.outcome.status(), finished.outcome.reason());

@@ -124,12 +124,6 @@ impl Pacing {
         is_lower
     }
 
-    /// Returns whether a wave has room for this many runs with one timeout.
-    pub(crate) fn has_room(&self, timeout: Timeout, runs: usize) -> bool {
-        let is_affordable = |usage: &Usage| usage.pack(std::iter::repeat_n(timeout, runs)).len() == runs;
-        runs <= self.jobs.most.get() && self.usage.as_ref().is_some_and(is_affordable)
-    }
-
     /// Chooses the runs of the next wave among the `next` ones, and makes that its size. Returns their positions, and the
     /// cores of the first. Returns `None` if the size does not depend on the runs.
     pub(super) fn fill_wave(&mut self, next: &[Timeout]) -> Option<(Vec<usize>, f64)> {

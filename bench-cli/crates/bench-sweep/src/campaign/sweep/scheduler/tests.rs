@@ -159,6 +159,7 @@ fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
         SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts).runs().unwrap().remove(0)
     };
     let job = |(index, run): (usize, RunSpec)| Job {
+        max_messages: None,
         node: NodeCommand { bin: "/bin/node".into(), args: Vec::new(), env: Vec::new() },
         name: index.to_string(),
         directory: folder.join(index.to_string()),
@@ -184,8 +185,7 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     pacing.overlap = log.overlap.unwrap_or(Overlap::Never);
     pacing.has_waves = log.overlap.is_some() || log.has_waves;
     pacing.excuses_failures = log.excuses_failures;
-    let schedule =
-        Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None, guest: None };
+    let schedule = Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None };
     let (sender, receiver) = watch::channel(Stop::No);
     if let Some((_, stop)) = &mut log.stop_at {
         *stop = sender;
@@ -324,7 +324,6 @@ async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
         start_cost: Duration::ZERO,
         deadline: Some(Duration::from_secs(1)),
         latest_start: None,
-        guest: None,
     };
     let folder = tempfile::tempdir().unwrap();
     let job = &jobs(&[10], folder.path())[0];
@@ -365,7 +364,6 @@ async fn no_run_starts_after_the_latest_start() {
         start_cost: Duration::ZERO,
         deadline: None,
         latest_start,
-        guest: None,
     };
     let mut log = Log::default();
     let mock = Arc::new(Mock::default());

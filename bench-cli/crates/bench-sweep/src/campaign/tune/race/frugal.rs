@@ -1,29 +1,21 @@
-//! Chooses the next runs when each run starts processes, and so costs seconds. `sweep` and `tune` share this search.
+//! Chooses the next runs when each run starts processes, and so costs seconds.
 //!
 //! The *incumbent* is the best candidate that has headroom. The search follows the line through it and its neighbour
 //! to where that headroom is used up (regula falsi), and measures there. It does not try to get within a few per cent
 //! of a limit, where a verdict would take tens of runs.
 
-use std::time::Duration;
-
-use bench_test::options::value::Value;
-
 use super::{Next, Race};
 use crate::analysis::Metric;
 use crate::analysis::conclusions::MIN_GAIN;
-use crate::campaign::tune::space::{Configuration, round_timeout};
+use crate::campaign::tune::space::Configuration;
 
 /// The load to aim for. It is just below 1, so that most attempts pass.
 const TARGET_LOAD: f64 = 0.985;
 
-/// The number of runs, checks included, after which no new candidate is tried: from scratch, and after a grid.
+/// The number of runs, checks included, after which no new candidate is tried.
 const MAX_RUNS: usize = 24;
-const MAX_RUNS_AFTER_GRID: usize = 10;
 
-/// How far a line is followed beyond the measured batch timeouts in one round, as a factor.
-const MAX_REACH: f64 = 5.0;
-
-/// The number of runs that the incumbent needs before its check, if no grid has measured the noise.
+/// The number of runs that the incumbent needs before its check.
 const MIN_RUNS: u32 = 3;
 
 /// The maximum number of new candidates in one round.
@@ -37,23 +29,17 @@ impl Race {
         if let Some(&index) = self.ranked(is_disturbed).first() {
             return Next::Repeat(vec![(index, MIN_RUNS)]);
         }
-        let needed = if self.follows_grid { self.first_runs() } else { MIN_RUNS };
-        let unproven = self.leader().filter(|&leader| self.runs(leader) < needed);
+        let unproven = self.leader().filter(|&leader| self.runs(leader) < MIN_RUNS);
         let points = match self.incumbent() {
-            _ if self.is_overdue() || unproven.is_some() && left < needed as usize => Vec::new(),
+            _ if self.is_overdue() || unproven.is_some() && left < MIN_RUNS as usize => Vec::new(),
             Some(incumbent) => self.improvements(incumbent),
             None => self.first_passes(),
         };
         match unproven {
             _ if !points.is_empty() => Next::Try(points),
-            Some(leader) => Next::Repeat(vec![(leader, needed)]),
+            Some(leader) => Next::Repeat(vec![(leader, MIN_RUNS)]),
             None => Next::Settled,
         }
-    }
-
-    /// Returns the number of runs that a new candidate gets. After a grid it is near the answer, so two save a round.
-    pub(in crate::campaign::tune) fn first_runs(&self) -> u32 {
-        if self.follows_grid { 2 } else { 1 }
     }
 
     /// Returns the best candidate that is expected to meet the limits. The source's own values win a tie.
@@ -90,28 +76,20 @@ impl Race {
     }
 
     fn is_overdue(&self) -> bool {
-        let most = if self.follows_grid {
-            MAX_RUNS_AFTER_GRID
-        } else {
-            MAX_RUNS * self.space.dimensions().max(1).pow(2)
-        };
+        let most = MAX_RUNS * self.space.dimensions().max(1).pow(2);
         self.records().count() - self.reused + self.checked >= most + self.extra_runs
     }
 
     /// Returns the lines along which the search may move, each with its axis.
     fn open_lines(&self) -> impl Iterator<Item = (usize, Vec<usize>)> {
-        let axes = self
-            .space
-            .numeric()
-            .filter(|&axis| !self.follows_grid || Some(axis) == self.space.timeout_axis());
-        axes.flat_map(|axis| self.lines(axis).into_iter().map(move |line| (axis, line)))
+        self.space.numeric().flat_map(|axis| self.lines(axis).into_iter().map(move |line| (axis, line)))
     }
 
     /// Returns the new ones among the `scored` configurations with the lowest scores.
     fn most_promising(&self, mut scored: Vec<(f64, Configuration)>) -> Vec<Configuration> {
         scored.sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut points = self.new_points(scored.into_iter().map(|(_, point)| point).collect());
-        points.truncate(if self.follows_grid { 1 } else { MAX_NEW });
+        points.truncate(MAX_NEW);
         points
     }
 
@@ -119,7 +97,6 @@ impl Race {
     fn first_passes(&self) -> Vec<Configuration> {
         let mut scored = Vec::new();
         for (axis, line) in self.open_lines() {
-            scored.extend(self.extrapolations(axis, &line));
             for pair in line.windows(2) {
                 // Between too many messages and too high a latency, both limits may be met.
                 let (low, high) = (&self.candidates[pair[0]], &self.candidates[pair[1]]);
@@ -131,7 +108,7 @@ impl Race {
             }
         }
         match self.most_promising(scored) {
-            none if none.is_empty() && !self.follows_grid && self.safest().is_none() => {
+            none if none.is_empty() && self.safest().is_none() => {
                 self.midpoints().into_iter().take(MAX_NEW).collect()
             }
             points => points,
@@ -144,7 +121,6 @@ impl Race {
         for (axis, line) in self.open_lines() {
             let both_ways = line.windows(2).flat_map(|pair| [(pair[0], pair[1]), (pair[1], pair[0])]);
             scored.extend(both_ways.filter_map(|(from, to)| self.boundary(axis, from, to)));
-            scored.extend(self.extrapolations(axis, &line));
             if line.len() > 1 && line.contains(&incumbent) {
                 nearby.extend(self.valley(axis, &line, incumbent));
                 explored.push(axis);
@@ -152,7 +128,7 @@ impl Race {
         }
         scored.retain(|(score, _)| *score < self.score(incumbent) * (1.0 - MIN_GAIN));
         let points = self.most_promising(scored);
-        if !points.is_empty() || self.follows_grid {
+        if !points.is_empty() {
             return points;
         }
         let own = &self.candidates[incumbent].point;
@@ -188,42 +164,6 @@ impl Race {
         let point =
             self.space.towards(axis, &self.candidates[from].point, &self.candidates[to].point, fraction)?;
         Some((self.score_at(from, to, fraction), point))
-    }
-
-    /// Follows `line` beyond its longest batch timeout if that is fast enough, and below its shortest if that is not.
-    fn extrapolations(&self, axis: usize, line: &[usize]) -> Vec<(f64, Configuration)> {
-        /// Two timeouts give a slope only if they are this far apart, relative to the larger one.
-        const MIN_BASE: f64 = 0.3;
-        let Some(longest_ms) = self.limits.timeout_bound_ms().filter(|_| self.space.is_open) else {
-            return Vec::new();
-        };
-        let (first, last) = (line[0], line[line.len() - 1]);
-        let beyond = |low: usize, high: usize| {
-            let (from, to) = (self.value(axis, low), self.value(axis, high));
-            let ms = from + self.reach(low, high)? * (to - from);
-            // Messages may grow with 1 / timeout, and soon miss their own limit.
-            let loads = self.candidates[low].loads.iter().zip(&self.candidates[high].loads);
-            let shortest = loads
-                .filter(|(near, far)| far < near)
-                .map(|(near, _)| near / TARGET_LOAD)
-                .fold(MAX_REACH.recip(), f64::max);
-            let ms = round_timeout(ms.min(to * MAX_REACH).min(longest_ms as f64), 0.0)
-                .max(round_timeout(from * shortest, from).min(from))
-                .max(1.0);
-            let mut point = self.candidates[low].point.clone();
-            point[axis] = Value::Duration(Duration::from_millis(ms as u64)).into();
-            let is_beyond = high == last && ms > to || low == first && ms < from * (1.0 - 3.0 * MIN_GAIN);
-            is_beyond.then(|| (self.score_at(low, high, (ms - from) / (to - from)), point))
-        };
-        let below = line
-            .iter()
-            .find(|&&high| self.gap(axis, first, high) >= MIN_BASE)
-            .and_then(|&high| beyond(first, high));
-        let above = line
-            .iter()
-            .rfind(|&&low| self.gap(axis, low, last) >= MIN_BASE)
-            .and_then(|&low| beyond(low, last));
-        below.into_iter().chain(above).collect()
     }
 
     /// If `incumbent` scores better than both of its neighbours in `line`, returns the configurations halfway

@@ -3,14 +3,8 @@
 use bench_test::options::engine::EngineKind;
 
 use super::{Cost, Race};
-use crate::stats::ceiling::SlowGroup;
-
-/// The room to leave for Maelstrom, under which the user will try the answer. Its medians are mostly within 3 % of
-/// ours, and were 7 % higher at worst.
-pub(super) const ROOM_FOR_MAELSTROM: f64 = 0.05;
-
-/// A slow group at one batch timeout is expected at others within this factor too.
-const MAX_GROUP_REACH: f64 = 2.0;
+use crate::analysis::plan::ROOM_FOR_MAELSTROM;
+use crate::stats::ceiling::{SlowGroup, allow_for_unseen_groups};
 
 impl Race {
     /// Recomputes the loads of all candidates, since each new run changes the pooled noise.
@@ -26,29 +20,17 @@ impl Race {
             let ceiling = |own: &SlowGroup| own.ceiling(groups.iter().flatten(), room);
             let mut ceilings: Vec<f64> =
                 groups.iter().map(|own| own.as_ref().map_or(f64::INFINITY, ceiling)).collect();
-            if metric.is_latency() {
-                self.allow_for_unseen_groups(&groups, &mut ceilings);
+            if let Some(axis) = self.space.timeout_axis().filter(|_| metric.is_latency()) {
+                for line in self.lines(axis) {
+                    let line: Vec<_> =
+                        line.into_iter().map(|index| (index, self.value(axis, index))).collect();
+                    allow_for_unseen_groups(&line, &groups, &mut ceilings);
+                }
             }
             self.candidates
                 .iter_mut()
                 .zip(ceilings)
                 .for_each(|(one, ceiling)| one.loads.push(ceiling / limit));
-        }
-    }
-
-    /// Raises the ceiling of a candidate whose few runs may all have been fast, to that of a neighbour with both
-    /// groups. Latency falls at most in proportion to the batch timeout.
-    fn allow_for_unseen_groups(&self, groups: &[Option<SlowGroup>], ceilings: &mut [f64]) {
-        let Some(axis) = self.space.timeout_axis() else { return };
-        for line in self.lines(axis) {
-            let (both, single): (Vec<usize>, Vec<usize>) =
-                line.iter().partition(|&&index| groups[index].as_ref().is_some_and(|group| group.has_faster));
-            for (&own, &other) in single.iter().flat_map(|own| both.iter().map(move |other| (own, other))) {
-                let ratio = self.value(axis, own) / self.value(axis, other);
-                if (MAX_GROUP_REACH.recip()..=MAX_GROUP_REACH).contains(&ratio) {
-                    ceilings[own] = ceilings[own].max(ceilings[other] * ratio.min(1.0));
-                }
-            }
         }
     }
 

@@ -1,0 +1,220 @@
+//! The runs of other designs: the node behind a batcher, and on the topology `tree4`.
+
+use bench_harness::settings::Topology;
+use bench_test::runner::message_storm;
+
+use super::line::{Aim, Line, Sample, rounded};
+use super::search::Search;
+use super::steps::{Planner, missing_rows};
+use super::wave::at_timeouts;
+use super::{Abridged, Batch, Halt, Wave};
+use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::RunRecord;
+use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
+
+/// The parameter that gives the node's own timer its value, where `batch_timeout` is that of a batcher.
+pub const TIMER: &str = "timer";
+
+/// The timeouts of a forecast's line, as multiples of its answer. Longer ones make many nodes retry for minutes.
+const LINE: [f64; 3] = [0.6, 0.8, 1.25];
+pub(super) const LINE_RUNS: usize = LINE.len();
+
+pub(super) const TREE_RUNS: u32 = 2;
+/// If the first timeout on the tree misses the limits, a shorter one is tried.
+const MAX_TREE_TIMEOUTS: usize = 2;
+/// A tree has fewer hops than the topologies that it replaces, and so allows a longer timeout.
+const TREE_FACTOR: f64 = 1.3;
+
+impl<'a> Planner<'a> {
+    /// Finds the answer with a batcher, if the node needs fewer messages than any timeout of its own gives.
+    pub(super) fn forecast_batcher(&mut self) -> Result<(), Halt> {
+        self.batched = self.spec_with_batcher()?;
+        let Some(spec) = self.batched.clone() else { return Ok(()) };
+        let mut is_confirmed = false;
+        if self.question.freedom.of_timeouts && self.can_probe(&spec) {
+            for &limits in &self.question.limits {
+                let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
+                is_confirmed |=
+                    self.search_from_probes(&search, None)?.is_none_or(|found| found.is_confirmed);
+            }
+            self.searched.push(Design::BATCHER);
+            // Without an answer, the line shows why there is none.
+            if !is_confirmed {
+                self.measure_forecast(&self.line_spec(&spec)?)?;
+            }
+        } else {
+            self.measure_forecast(&spec)?;
+            self.search_after_grid(Design::BATCHER, &spec)?;
+        }
+        self.partitions(Design::BATCHER, &spec)
+    }
+
+    fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
+        let Some(mut spec) = self.question.batched.clone() else { return Ok(None) };
+        if !self.has_timeouts() {
+            return Ok(self.lacks_batching().then_some(spec));
+        }
+        let forecast = self.sweep.of_design(Design::BATCHER).map(SweepRuns::attempts).unwrap_or_default();
+        let begun = forecast.first().and_then(|attempt| attempt.record.run.parameters.first());
+        let timer = match (begun, self.timer_behind_batcher()) {
+            (Some((_, value)), _) => value.to_string(),
+            (None, Some(ms)) => format!("{ms}ms"),
+            (None, None) => return Ok(None),
+        };
+        spec.grid.give(TIMER, &timer)?;
+        Ok(Some(spec))
+    }
+
+    /// Returns whether a node without a timeout misses no limit but that on messages.
+    fn lacks_batching(&self) -> bool {
+        match (self.conclude(Design::OWN), self.look) {
+            (Some(conclusions), _) => conclusions.decisions().any(|(_, decision)| decision.needs_batching()),
+            (None, Some(look)) => {
+                self.question.limits.iter().any(|limits| only_lacks_batching(look.record, limits))
+            }
+            (None, None) => false,
+        }
+    }
+
+    /// Returns the value for the node's own timer in a forecast, if no value of it alone reaches the limits.
+    fn timer_behind_batcher(&self) -> Option<u64> {
+        let mut open = self.found.iter().zip(&self.question.limits).filter(|(found, _)| !found.is_confirmed);
+        open.find_map(|(found, limits)| match found.aim {
+            // Replies wait in the batcher too, so a short timer would retry even more.
+            Aim::TooCostly(ms) if found.line.delays_nothing() => Some(ms),
+            Aim::TooCostly(_) => {
+                self.look.filter(|look| only_lacks_batching(look.record, limits))?.record.batch_timeout_ms()
+            }
+            Aim::Roomy(_) | Aim::Squeezed(_) | Aim::TooSlow => None,
+        })
+    }
+
+    /// Measures the forecast at the timeouts of its line, after its answer is known.
+    pub(super) fn forecast_line(&self) -> Result<(), Halt> {
+        match &self.batched {
+            Some(spec) if !self.question.freedom.skips_rest => self.measure_forecast(&self.line_spec(spec)?),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the listed runs of the forecast `spec`. Once they have begun, they stay as they are.
+    fn line_spec(&self, spec: &SweepSpec) -> anyhow::Result<SweepSpec> {
+        let freedom = self.question.freedom;
+        if !(freedom.of_timeouts && self.can_probe(spec)) {
+            return Ok(spec.clone());
+        }
+        let stored = self.sweep.of_design(Design::BATCHER).filter(|runs| !runs.grid().is_empty());
+        let stored = stored.and_then(|runs| runs.spec.as_ref());
+        let mut repetitions = if freedom.of_runs { 1 } else { spec.grid.repetitions };
+        let timeouts: Vec<u64> = match stored {
+            Some(stored) => {
+                repetitions = repetitions.max(stored.grid.repetitions);
+                let values = stored.grid.values(&Parameter::BatchTimeout);
+                values.iter().filter_map(|choice| Some(choice.value.size()? as u64)).collect()
+            }
+            None => {
+                let center = self.center_of_line(spec)?;
+                LINE.iter().map(|factor| rounded(factor * center)).collect()
+            }
+        };
+        let mut timeouts = timeouts;
+        timeouts.dedup();
+        Ok(at_timeouts(spec, &timeouts, repetitions))
+    }
+
+    /// Returns the forecast's answer within the last of the limits, or else the timeout that came closest.
+    fn center_of_line(&self, spec: &SweepSpec) -> anyhow::Result<f64> {
+        let conclusions = self.conclude(Design::BATCHER);
+        let answers = conclusions.iter().flat_map(|conclusions| conclusions.decisions());
+        let answer =
+            answers.filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms()).last();
+        let limits = self.question.limits[self.question.limits.len() - 1];
+        let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
+        let probes = search.samples(&[Purpose::Probe]);
+        let aimed = search.aim(&Line::new(&probes, &limits)).timeout_ms();
+        let shortest = probes.iter().filter_map(|probe| probe.record.batch_timeout_ms()).min();
+        Ok(answer.or(aimed).or(shortest).or(search.run.batch_timeout_ms()).unwrap_or(0) as f64)
+    }
+
+    fn measure_forecast(&self, spec: &SweepSpec) -> Result<(), Halt> {
+        let runs = match self.sweep.of_design(Design::BATCHER) {
+            Some(forecast) => missing_rows(forecast, spec)?,
+            None => spec.runs()?,
+        };
+        if runs.is_empty() {
+            return Ok(());
+        }
+        let batch = Batch::new(Design::BATCHER, Purpose::Grid, spec.clone(), runs);
+        Err(Halt::Run(Wave::new("forecast: with a batcher in front of the node", batch)))
+    }
+
+    /// Returns the design that `tree4` would change, if the sweep may forecast that.
+    pub(super) fn design_for_tree(&self) -> Option<Design> {
+        let freedom = self.question.freedom;
+        let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.skips_rest;
+        let design = if self.batched.is_some() { Design::BATCHER } else { Design::OWN };
+        (is_wanted && self.abridged != Some(Abridged::Fails)).then_some(design)
+    }
+
+    /// Finds a good timeout on `tree4` within the last of the limits, if the node follows a deeper topology.
+    pub(super) fn forecast_tree(&self) -> Result<(), Halt> {
+        let Some(base) = self.design_for_tree() else { return Ok(()) };
+        let Some(conclusions) = self.conclude(base).filter(|conclusions| conclusions.scenarios().len() == 1)
+        else {
+            return Ok(());
+        };
+        let Some((_, decision)) = conclusions.decisions().last() else { return Ok(()) };
+        let Some(start) = decision.start_of_tree().filter(|start| start.is_simulated()) else {
+            return Ok(());
+        };
+        let mut run = start.run.clone();
+        run.settings.topology = Topology::Tree4;
+        let spec = self.batched.as_ref().unwrap_or(&self.question.spec);
+        let mut spec = Batch::like(base, Purpose::Grid, spec, vec![run])?.spec;
+        spec.grid.repetitions = TREE_RUNS;
+        let search = Search::new(self.sweep, base.on_tree(), spec, *decision.limits())?;
+        let Some(start_ms) = start.batch_timeout_ms() else {
+            return runs_on_tree(&search, &search.spec).map(drop);
+        };
+        // An earlier command may have started from another answer.
+        let rows = search.samples(&[Purpose::Grid]);
+        if !conclusions.runs().searched.is_empty()
+            && rows.iter().any(|row| row.record.run.repetition >= TREE_RUNS)
+        {
+            return Ok(());
+        }
+        let mut known = search.probe(Vec::new(), TREE_FACTOR * start_ms as f64)?;
+        for _ in 0..MAX_TREE_TIMEOUTS {
+            let ms = search.aim(&Line::new(&known, &search.limits)).timeout_ms().unwrap_or(start_ms);
+            let runs = runs_on_tree(&search, &at_timeouts(&search.spec, &[ms], TREE_RUNS))?;
+            if runs.iter().all(|sample| sample.is_within(&search.limits)) {
+                break;
+            }
+            known.extend(runs);
+        }
+        Ok(())
+    }
+}
+
+fn runs_on_tree<'a>(search: &Search<'a>, spec: &SweepSpec) -> Result<Vec<Sample<'a>>, Halt> {
+    let planned = spec.runs()?;
+    let mut rows = search.samples(&[Purpose::Grid]);
+    rows.retain(|row| planned.iter().any(|run| run.slot() == row.record.run.slot()));
+    let is_missing = |run: &RunSpec| rows.iter().all(|row| row.record.run.slot() != run.slot());
+    let missing: Vec<RunSpec> = planned.into_iter().filter(is_missing).collect();
+    if missing.is_empty() {
+        return Ok(rows);
+    }
+    let batch = Batch::new(search.design, Purpose::Grid, spec.clone(), missing);
+    Err(Halt::Run(Wave::new("forecast: with --topology tree4", batch)))
+}
+
+/// Returns whether a run misses the limit on messages and no other, and is no storm, which batching would only hide.
+fn only_lacks_batching(record: &RunRecord, limits: &Limits) -> bool {
+    let missed = limits.goal().missed_by(&[record]);
+    let most = message_storm::most_per_operation(record.settings().node_count) as f64;
+    missed.contains(&MetricDef::MSGS_PER_OP)
+        && !missed.iter().any(|metric| metric.is_latency() && !record.is_late())
+        && record.msgs_per_op().is_some_and(|messages| messages <= most)
+}

@@ -1,0 +1,335 @@
+//! Estimates, from runs at a few timeouts, the longest timeout that leaves room below the limits.
+
+use std::collections::BTreeMap;
+
+use bench_test::options::engine::EngineKind;
+
+use crate::analysis::MetricDef;
+use crate::analysis::runs::Length;
+use crate::record::RunRecord;
+use crate::spec::Limits;
+use crate::stats::ceiling::{SlowGroup, allow_for_unseen_groups};
+
+/// The room to leave for Maelstrom, under which the user will try the answer. Its medians are mostly within 3 % of
+/// ours, and were 7 % higher at worst.
+pub(crate) const ROOM_FOR_MAELSTROM: f64 = 0.05;
+
+/// The load to aim for. The rest is for the error of the estimate, so that the first check usually confirms.
+const AIMED_LOAD: f64 = 0.97;
+
+/// The load up to which a timeout is checked if none has room. A ceiling lies about this far above the mean.
+const MAX_SQUEEZED_LOAD: f64 = 1.06;
+
+/// Two timeouts give a slope only if the longer one is this many times the shorter.
+const MIN_BASE: f64 = 1.25;
+
+/// How far a line is followed beyond the longest measured timeout, as a factor.
+const MAX_REACH: f64 = 5.0;
+
+/// A failure rules out the timeouts within this factor.
+const FAILURE_RADIUS: f64 = 1.04;
+
+/// A run on the line.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sample<'a> {
+    pub record: &'a RunRecord,
+    /// Present for a short run.
+    pub length: Option<Length>,
+}
+
+/// What the runs at one timeout show. Each load is a share of its limit, and 1 leaves no room.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Point {
+    pub ms: f64,
+    /// The highest load on a latency.
+    pub latency: f64,
+    /// The highest load on messages or bytes.
+    pub cost: f64,
+    pub messages: f64,
+    pub median_ms: f64,
+}
+
+/// The timeout that the line points to.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Aim {
+    /// It is expected to leave room below all limits.
+    Roomy(u64),
+    /// It may just pass, between too many messages and too much latency.
+    Squeezed(u64),
+    /// It is the longest that is fast enough, and needs too many messages.
+    TooCostly(u64),
+    TooSlow,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Line {
+    /// By ascending timeout.
+    pub points: Vec<Point>,
+    /// The shortest timeout at which a short run ended before its values had arrived.
+    pub unfinished_ms: Option<f64>,
+    /// The timeouts at which the node has failed.
+    pub failed_ms: Vec<f64>,
+}
+
+impl Aim {
+    pub(super) fn timeout_ms(self) -> Option<u64> {
+        match self {
+            Aim::Roomy(ms) | Aim::Squeezed(ms) | Aim::TooCostly(ms) => Some(ms),
+            Aim::TooSlow => None,
+        }
+    }
+}
+
+impl Sample<'_> {
+    /// Returns whether a run of full length would have been correct and within `limits`.
+    pub(super) fn is_within(&self, limits: &Limits) -> bool {
+        let mut bounds = limits.goal().bounds.into_iter();
+        self.record.is_ok()
+            && bounds.all(|(metric, limit)| self.value(metric).is_some_and(|value| value < limit))
+    }
+
+    /// Estimates what a run of full length would have measured.
+    fn value(&self, metric: &MetricDef) -> Option<f64> {
+        let value = metric.of(self.record)?;
+        let Some(short) = self.length else { return Some(value) };
+        let full = Length::of(self.record.settings());
+        if !metric.is_latency() {
+            // A timer also ticks in the recovery, which Maelstrom cannot shorten. Assume the best.
+            return Some(value * (full.stretch() / short.stretch()).min(1.0));
+        }
+        // Reads end with the operations, so the values of the last `median` look faster than they are. That lowers the
+        // median of published nodes by about a quarter of their share.
+        let median = MetricDef::MEDIAN.of(self.record)? / 1000.0;
+        let excess_share = median / short.operations.as_secs_f64() - median / full.operations.as_secs_f64();
+        Some(value * (1.0 + excess_share.min(1.0) / 4.0))
+    }
+}
+
+impl Line {
+    pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
+        let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
+        let mut line = Line { points: Vec::new(), unfinished_ms: None, failed_ms: Vec::new() };
+        for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
+            let ms = sample.record.batch_timeout_ms().unwrap_or(0);
+            if sample.record.is_ok() {
+                by_timeout.entry(ms).or_default().push(sample);
+            } else if sample.length.is_some() && sample.record.has_lost_values() {
+                line.unfinished_ms = Some(line.unfinished_ms.map_or(ms as f64, |other| other.min(ms as f64)));
+            } else {
+                line.failed_ms.push(ms as f64);
+            }
+        }
+        let timeouts: Vec<f64> = by_timeout.keys().map(|ms| *ms as f64).collect();
+        let groups: Vec<Vec<Sample<'_>>> =
+            by_timeout.into_values().map(|group| best_evidence(group, limits)).collect();
+        for (&ms, group) in timeouts.iter().zip(&groups) {
+            let messages = mean(group, MetricDef::MSGS_PER_OP);
+            line.points.push(Point {
+                ms,
+                latency: 0.0,
+                cost: 0.0,
+                messages,
+                median_ms: mean(group, MetricDef::MEDIAN),
+            });
+        }
+        for (metric, limit) in limits.goal().bounds {
+            for (point, ceiling) in line.points.iter_mut().zip(ceilings(metric, &timeouts, &groups)) {
+                let load = if metric.is_latency() { &mut point.latency } else { &mut point.cost };
+                *load = load.max(ceiling / limit);
+            }
+        }
+        line.points.retain(|point| point.latency.is_finite() && point.cost.is_finite());
+        // A longer timeout was fast enough, so time was not the reason.
+        if let Some(ms) = line
+            .unfinished_ms
+            .take_if(|ms| line.points.iter().any(|point| point.ms >= *ms && point.latency < 1.0))
+        {
+            line.failed_ms.push(ms);
+        }
+        line
+    }
+
+    pub(super) fn at(&self, ms: u64) -> Option<&Point> {
+        self.points.iter().find(|point| point.ms == ms as f64)
+    }
+
+    /// Finds the best timeout from `shortest_ms` to `longest_ms`.
+    pub(super) fn aim(&self, shortest_ms: u64, longest_ms: u64) -> Aim {
+        let Some(fastest) = self.points.iter().min_by(|a, b| a.latency.total_cmp(&b.latency)) else {
+            return Aim::TooSlow;
+        };
+        let possible = |load: f64| {
+            let longest = self.longest_possible(fastest, load).min(longest_ms as f64);
+            let timeouts = round_timeouts()
+                .skip_while(|ms| *ms < shortest_ms)
+                .take_while(move |ms| *ms as f64 <= longest);
+            timeouts
+                .filter(move |ms| self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64))
+        };
+        let roomy = possible(AIMED_LOAD).last();
+        if let Some(ms) = roomy.filter(|ms| self.cost_at(*ms as f64) < 1.0) {
+            return Aim::Roomy(ms);
+        }
+        let load = |ms: &u64| self.latency_at(*ms as f64).max(self.cost_at(*ms as f64));
+        match (possible(MAX_SQUEEZED_LOAD).min_by(|a, b| load(a).total_cmp(&load(b))), roomy) {
+            (Some(ms), _) if load(&ms) <= MAX_SQUEEZED_LOAD => Aim::Squeezed(ms),
+            (_, Some(ms)) => Aim::TooCostly(ms),
+            (_, None) => Aim::TooSlow,
+        }
+    }
+
+    /// Returns a bound on the timeouts whose latency is within `load`, for where the line misleads.
+    fn longest_possible(&self, fastest: &Point, load: f64) -> f64 {
+        let reach = self.points.last().map_or(0.0, |last| last.ms.max(1.0) * MAX_REACH);
+        // Latency falls at most in proportion to the timeout. So a fast run below a slow one may have been luck.
+        let too_slow =
+            self.points.iter().filter(|point| point.ms >= fastest.ms && point.latency > load.max(1.0));
+        let below_slow = too_slow.map(|point| point.ms * load / point.latency);
+        let below_unfinished = self.unfinished_ms.map(|ms| ms / MIN_BASE);
+        below_slow.chain(below_unfinished).chain(self.below_failures()).fold(reach, f64::min)
+    }
+
+    /// Returns the timeout halfway to the failures, if the node fails at several beyond all that were correct.
+    fn below_failures(&self) -> Option<f64> {
+        let correct =
+            self.points.iter().filter(|point| point.latency < 1.0 && !self.failed_ms.contains(&point.ms));
+        let longest_correct = correct.map(|point| point.ms).fold(0.0, f64::max);
+        let beyond: Vec<f64> = self.failed_ms.iter().copied().filter(|ms| *ms > longest_correct).collect();
+        let shortest = beyond.iter().copied().reduce(f64::min)?;
+        beyond.iter().any(|ms| *ms != shortest).then(|| f64::midpoint(longest_correct, shortest))
+    }
+
+    fn is_near_failure(&self, ms: f64) -> bool {
+        self.failed_ms.iter().any(|failed| (failed / FAILURE_RADIUS..=failed * FAILURE_RADIUS).contains(&ms))
+    }
+
+    fn latency_at(&self, ms: f64) -> f64 {
+        match self.nearest(ms) {
+            Some((near, Some(far))) => {
+                let slope = (far.latency - near.latency) / (far.ms - near.ms);
+                let is_between = (ms - near.ms) * (ms - far.ms) <= 0.0;
+                near.latency + if is_between { slope } else { slope.max(0.0) } * (ms - near.ms)
+            }
+            Some((near, None)) => near.latency * ms / near.ms.max(1.0),
+            None => f64::INFINITY,
+        }
+    }
+
+    fn cost_at(&self, ms: f64) -> f64 {
+        self.falling_at(ms, |point| point.cost)
+    }
+
+    pub(super) fn messages_at(&self, ms: u64) -> f64 {
+        self.falling_at(ms as f64, |point| point.messages)
+    }
+
+    /// Estimates a figure that is linear in the number of ticks, as messages are.
+    fn falling_at(&self, ms: f64, figure: fn(&Point) -> f64) -> f64 {
+        let ticks = |ms: f64| ms.max(1.0).recip();
+        match self.nearest(ms) {
+            Some((near, Some(far))) => {
+                let share = (ticks(ms) - ticks(near.ms)) / (ticks(far.ms) - ticks(near.ms));
+                let proportional = figure(near) * (ticks(ms) / ticks(near.ms)).min(1.0);
+                (figure(near) + share * (figure(far) - figure(near))).max(proportional.min(figure(far)))
+            }
+            Some((near, None)) => figure(near) * ticks(ms) / ticks(near.ms),
+            None => f64::INFINITY,
+        }
+    }
+
+    /// Returns the two points around `ms`, or else the nearest and one that is far enough from it to give a slope.
+    fn nearest(&self, ms: f64) -> Option<(&Point, Option<&Point>)> {
+        let (first, last) = self.points.first().zip(self.points.last())?;
+        if ms <= first.ms {
+            return Some((first, self.points.iter().find(|point| point.ms > first.ms.max(1.0) * MIN_BASE)));
+        }
+        match self.points.windows(2).find(|pair| ms <= pair[1].ms) {
+            Some(pair) => Some((&pair[0], Some(&pair[1]))),
+            None => Some((last, self.points.iter().rfind(|point| point.ms * MIN_BASE < last.ms))),
+        }
+    }
+
+    /// Returns whether `ms` lies so close to measured timeouts that another probe would hardly move the estimate.
+    pub(super) fn covers(&self, ms: u64) -> bool {
+        const MAX_GAP: f64 = 2.0;
+        const NEAR: f64 = 1.15;
+        let ms = ms as f64;
+        self.points
+            .windows(2)
+            .any(|pair| (pair[0].ms..=pair[1].ms).contains(&ms) && pair[1].ms <= MAX_GAP * pair[0].ms)
+            || self.points.len() > 1
+                && self.points.iter().any(|point| (point.ms / NEAR..=point.ms * NEAR).contains(&ms))
+    }
+
+    /// Returns whether the runs show that the timer delays no value: over a wide range, the median does not rise.
+    pub(super) fn delays_nothing(&self) -> bool {
+        const MIN_RANGE: f64 = 3.0;
+        /// A value that waits for a timer waits half its period on average. This is a tenth of that.
+        const MAX_SLOPE: f64 = 0.05;
+        let [first, .., last] = &self.points[..] else { return false };
+        self.unfinished_ms.is_none()
+            && last.ms >= MIN_RANGE * first.ms
+            && last.median_ms - first.median_ms < MAX_SLOPE * (last.ms - first.ms)
+    }
+}
+
+/// Keeps the runs of full length that count, or else the short ones.
+fn best_evidence<'a>(mut samples: Vec<Sample<'a>>, limits: &Limits) -> Vec<Sample<'a>> {
+    if samples.iter().any(|sample| sample.length.is_none()) {
+        samples.retain(|sample| sample.length.is_none());
+    }
+    let evidence = limits.evidence(samples.iter().map(|sample| sample.record));
+    if !evidence.is_empty() {
+        samples.retain(|sample| evidence.iter().any(|record| std::ptr::eq(*record, sample.record)));
+    }
+    samples
+}
+
+fn mean(samples: &[Sample<'_>], metric: &MetricDef) -> f64 {
+    let values: Vec<f64> = samples.iter().filter_map(|sample| sample.value(metric)).collect();
+    values.iter().sum::<f64>() / values.len().max(1) as f64
+}
+
+/// Returns, for each timeout, the value of `metric` that a further run should stay below.
+fn ceilings(metric: &MetricDef, timeouts: &[f64], groups: &[Vec<Sample<'_>>]) -> Vec<f64> {
+    let is_maelstrom =
+        groups.iter().flatten().any(|sample| sample.record.run.engine == EngineKind::Maelstrom);
+    let room = if is_maelstrom { 0.0 } else { ROOM_FOR_MAELSTROM };
+    let values: Vec<Vec<f64>> =
+        groups.iter().map(|group| group.iter().filter_map(|sample| sample.value(metric)).collect()).collect();
+    let slow = SlowGroup::of_each(&values);
+    let mut ceilings = Vec::new();
+    for (group, samples) in slow.iter().zip(groups) {
+        ceilings.push(match group {
+            None => f64::INFINITY,
+            // The messages of a short run are too high by about the usual margin.
+            Some(group) if samples[0].length.is_some() && !metric.is_latency() => group.level(),
+            Some(group) => group.ceiling(slow.iter().flatten(), room),
+        });
+    }
+    if metric.is_latency() {
+        let line: Vec<(usize, f64)> = timeouts.iter().copied().enumerate().collect();
+        allow_for_unseen_groups(&line, &slow, &mut ceilings);
+    }
+    ceilings
+}
+
+/// Returns the distance between the timeouts that a person would write, around `ms`.
+pub(crate) fn timeout_step(ms: f64) -> f64 {
+    match ms {
+        ..30.0 => 1.0,
+        ..300.0 => 5.0,
+        ..1000.0 => 10.0,
+        ..3000.0 => 50.0,
+        _ => 100.0,
+    }
+}
+
+pub(super) fn rounded(ms: f64) -> u64 {
+    let step = timeout_step(ms);
+    ((ms / step).round() * step).max(1.0) as u64
+}
+
+fn round_timeouts() -> impl Iterator<Item = u64> {
+    std::iter::successors(Some(1), |ms| Some(ms + timeout_step(*ms as f64) as u64))
+}

@@ -1,0 +1,222 @@
+//! Chooses the runs of a sweep: one pure function from the question and the attempts so far to the next wave.
+//!
+//! ```text
+//! look ─► probes ─► fresh runs and partitions ─► the answer ─► the listed values, a forecast's line, tree4
+//!   └─► too many messages at any timeout: the same with a batcher
+//! ```
+//!
+//! [`plan`] walks through these steps from the start each time. A step whose runs exist returns what they show, and the
+//! first that lacks runs returns them as a [`Halt`]. So a sweep resumes wherever it was stopped, and `plot` can tell what
+//! is missing. Where the user has listed the timeouts, or several series, the grid comes first and takes the place of
+//! the look and the probes.
+//!
+//! | module | what it decides |
+//! |---|---|
+//! | `steps` | the order of the steps, and which a node needs |
+//! | `search` | the probes and the checks along one line |
+//! | `line` | which timeout the runs so far point to |
+//! | `short_runs` | how long a look and a probe last |
+//! | `forecast` | the runs with a batcher and on `tree4` |
+//! | `outlook` | what is expected after the next wave |
+
+mod forecast;
+mod line;
+mod outlook;
+mod search;
+mod short_runs;
+mod steps;
+#[cfg(test)]
+pub(crate) mod tests;
+mod wave;
+
+use std::borrow::Cow;
+use std::path::PathBuf;
+
+use bench_test::options::value::Value;
+use serde::{Deserialize, Serialize};
+
+pub use self::forecast::TIMER;
+pub(crate) use self::line::{ROOM_FOR_MAELSTROM, timeout_step};
+pub use self::outlook::Missing;
+pub(crate) use self::search::has_lost;
+use self::steps::Planner;
+pub use self::wave::{Batch, Wave};
+use super::SweepRuns;
+use super::runs::{Confirmation, Design};
+use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
+use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
+
+/// What the user asks of a sweep.
+#[derive(Clone, Debug)]
+pub struct Question {
+    /// The node and its settings.
+    pub spec: SweepSpec,
+    /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
+    pub is_listed: bool,
+    pub limits: Vec<Limits>,
+    pub freedom: Freedom,
+    /// The values of the varied constants in the node's source.
+    pub written: Vec<(String, Value)>,
+    /// Whether any timeout can be the answer, because it becomes a patch or is that of a batcher.
+    pub can_search: bool,
+    /// The same node behind a batcher, if that may be forecast.
+    pub batched: Option<SweepSpec>,
+    /// Whether a node that fails as it is written ends the sweep.
+    pub ends_at_failure: bool,
+}
+
+/// What the user has left for the sweep to choose.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Freedom {
+    /// `--batch-timeout` was left out, so the search may go beyond the default timeouts.
+    pub of_timeouts: bool,
+    /// `--runs` was left out.
+    pub of_runs: bool,
+    /// `--topology` was left out.
+    pub of_topology: bool,
+    /// `--answer-only` was given.
+    pub skips_rest: bool,
+}
+
+/// What to do next.
+#[derive(Clone, Debug, Default)]
+pub struct Plan {
+    /// `None` if the sweep is finished.
+    pub wave: Option<Wave>,
+    /// The steps that `wave` and the later ones belong to.
+    pub missing: Vec<Missing>,
+    /// The number of runs of full length that are expected after `wave`.
+    pub runs_after: usize,
+    /// The changes to the stored confirmations that the attempts call for, in order.
+    pub revisions: Vec<Revision>,
+    /// Whether the sweep may have other runs than its listed ones.
+    pub has_follow_up: bool,
+    /// Whether the answer is known. The remaining runs add lines and forecasts, unless they contradict it.
+    pub is_answered: bool,
+    /// Why listed runs are left out, if some are.
+    pub abridged: Option<Abridged>,
+    /// The designs whose search has ended.
+    pub searched: Vec<Design>,
+}
+
+/// Why a sweep does not make all its listed runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Abridged {
+    /// The user has given `--answer-only`.
+    OnRequest,
+    /// The node fails as it is written.
+    Fails,
+    /// One run misses a limit by so much that repetitions would tell nothing.
+    ClearMiss,
+    /// The constant delays no value, and no value of it reaches the limits.
+    NoBatchTimeout,
+}
+
+/// The checks that confirm a value of one design within one set of limits.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Revision {
+    pub design: Design,
+    pub limits: Limits,
+    /// The folders of checks, the best last.
+    pub confirmed: Vec<PathBuf>,
+    pub withdrawn: Vec<PathBuf>,
+}
+
+/// Why a step cannot return its result yet.
+#[derive(Debug)]
+enum Halt {
+    Run(Wave),
+    Revise(Revision),
+    Invalid(anyhow::Error),
+}
+
+impl From<anyhow::Error> for Halt {
+    fn from(error: anyhow::Error) -> Halt {
+        Halt::Invalid(error)
+    }
+}
+
+/// Returns the next wave for `question`, or that there is none.
+///
+/// # Errors
+/// If the node's arguments cannot be built for a run.
+pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Plan> {
+    let mut attempts = Cow::Borrowed(attempts);
+    let mut revisions = Vec::new();
+    loop {
+        let mut planner = Planner::new(question, &attempts);
+        let wave = match planner.walk() {
+            Ok(()) => None,
+            Err(Halt::Run(wave)) => Some(wave),
+            Err(Halt::Invalid(error)) => return Err(error),
+            Err(Halt::Revise(revision)) => {
+                attempts.to_mut().revise(&revision);
+                revisions.push(revision);
+                continue;
+            }
+        };
+        return Ok(Plan { revisions, ..planner.into_plan(wave) });
+    }
+}
+
+impl Question {
+    /// Returns whether the runs are of a user's node, and differ at most in their timeouts.
+    pub fn is_one_line(&self) -> bool {
+        let mut axes = self.spec.grid.axes.iter();
+        self.spec.node != Node::Bundled
+            && axes.all(|(parameter, values)| values.len() == 1 || *parameter == Parameter::BatchTimeout)
+    }
+
+    pub fn is_as_written(&self, run: &RunSpec) -> bool {
+        run.has_values(&self.written)
+    }
+
+    /// Returns whether an answer can come before runs that `--answer-only` would skip.
+    pub fn may_skip_runs(&self) -> bool {
+        let attempts = SweepRuns::default();
+        let planner = Planner::new(self, &attempts);
+        planner.begins_with_answer() || self.batched.is_some() && !planner.has_timeouts()
+    }
+
+    /// Returns what was asked of a stored sweep, but within `limits`. Returns `None` if that is not stored.
+    pub fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<Question> {
+        let spec = attempts.spec.clone()?;
+        let has_defaults = spec.has_default_timeouts()
+            || attempts.batcher_timeouts.as_ref().is_some_and(|list| list.0 == DEFAULT_BATCH_TIMEOUTS);
+        Some(Question {
+            is_listed: attempts.gaps.grid.is_some(),
+            limits: limits.to_vec(),
+            written: attempts.written.clone(),
+            freedom: attempts.freedom.unwrap_or(Freedom { of_timeouts: has_defaults, ..Freedom::default() }),
+            can_search: attempts.tuned.is_none() && (attempts.patch_base.is_some() || spec.has_batcher()),
+            batched: attempts
+                .batcher_timeouts
+                .as_ref()
+                .and_then(|timeouts| spec.behind_batcher(timeouts).ok()),
+            ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
+            spec,
+        })
+    }
+}
+
+impl SweepRuns {
+    /// Changes the confirmations of one design.
+    pub fn revise(&mut self, revision: &Revision) {
+        if self.design != revision.design {
+            return self.forecasts.iter_mut().for_each(|forecast| forecast.revise(revision));
+        }
+        let Revision { confirmed, withdrawn, limits, .. } = revision;
+        self.confirmations.retain(|old| !confirmed.contains(&old.check) && !withdrawn.contains(&old.check));
+        for folder in confirmed {
+            let checks = self.checks.iter().filter(|check| check.folder == *folder);
+            self.confirmations.extend(checks.map(|check| Confirmation {
+                check: folder.clone(),
+                goal: limits.goal(),
+                scenario: String::new(),
+                runs: check.runs.clone(),
+            }));
+        }
+    }
+}

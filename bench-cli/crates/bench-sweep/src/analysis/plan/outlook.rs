@@ -1,0 +1,140 @@
+//! What is expected after the next wave: the steps that an unfinished sweep lacks, and how many runs they take.
+
+use super::forecast::{LINE_RUNS, TREE_RUNS};
+use super::search::FRESH_RUNS;
+use super::steps::Planner;
+use super::{Batch, Plan, Question, Wave, plan};
+use crate::analysis::SweepRuns;
+use crate::analysis::conclusions::could_use_tree;
+use crate::analysis::runs::{Design, Purpose, RunCount, Searcher};
+use crate::spec::Limits;
+
+/// A step that is unfinished.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Missing {
+    Listed(RunCount),
+    /// The listed timeouts with a batcher.
+    Forecast(RunCount),
+    AsWritten,
+    /// The search along the line, and the fresh runs that confirm its result.
+    Search,
+    Partitions,
+    Tree,
+    /// The command that was stopped knew of more runs than its folder shows.
+    Rest,
+    Confirm(RunCount),
+}
+
+impl Missing {
+    /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
+    pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
+        let gaps = &sweep.gaps;
+        let question = Question::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
+        let mut missing = match (gaps.search, question.and_then(|question| plan(&question, sweep).ok())) {
+            (Some(Searcher::Tune), _) => vec![Missing::Search],
+            (_, Some(plan)) if plan.wave.is_some() => plan.missing,
+            _ if gaps.grid.is_some() => Vec::from_iter(gaps.grid.map(Missing::Listed)),
+            (Some(Searcher::Sweep), _) => vec![Missing::Rest],
+            (None, _) => Vec::new(),
+        };
+        missing.extend(gaps.confirm.map(Missing::Confirm));
+        missing
+    }
+}
+
+impl Planner<'_> {
+    pub(super) fn into_plan(self, wave: Option<Wave>) -> Plan {
+        let mut steps: Vec<(Missing, usize)> = Vec::new();
+        if let Some(wave) = &wave {
+            steps.extend(wave.batches.iter().map(|batch| (self.step_of(batch), 0)));
+            steps.extend(self.steps_after(wave));
+        }
+        let mut missing = Vec::new();
+        for &(step, _) in &steps {
+            if !missing.contains(&step) {
+                missing.push(step);
+            }
+        }
+        Plan {
+            wave,
+            missing,
+            runs_after: steps.iter().map(|(_, runs)| runs).sum(),
+            revisions: Vec::new(),
+            has_follow_up: self.has_follow_up(),
+            is_answered: self.is_answered,
+            abridged: self.abridged,
+            searched: self.searched,
+        }
+    }
+
+    fn step_of(&self, batch: &Batch) -> Missing {
+        match batch.purpose {
+            _ if batch.design.tree4 => Missing::Tree,
+            Purpose::Grid if batch.design.batcher => {
+                let planned = batch.spec.run_count();
+                Missing::Forecast(RunCount { done: planned - batch.runs.len(), planned })
+            }
+            Purpose::Grid => self.listed_step().0,
+            Purpose::AsWritten => Missing::AsWritten,
+            Purpose::Partitions => Missing::Partitions,
+            _ => Missing::Search,
+        }
+    }
+
+    fn listed_step(&self) -> (Missing, usize) {
+        let left = self.missing_listed().map_or(0, |runs| runs.len());
+        let done = self.sweep.grid().len();
+        // The stored grid may have runs that no command has asked for.
+        let count = self.sweep.gaps.grid.filter(|_| self.abridged.is_none());
+        (Missing::Listed(count.unwrap_or(RunCount { done, planned: done + left })), left)
+    }
+
+    /// Guesses the later steps, each with its runs of full length.
+    fn steps_after(&self, wave: &Wave) -> Vec<(Missing, usize)> {
+        let Question { freedom, can_search, limits, .. } = self.question;
+        let runs_in_wave = |step: fn(&Batch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
+        let is_checking = runs_in_wave(|batch| batch.purpose == Purpose::Check) > 0;
+        let mut steps = Vec::new();
+        let may_batch = self.batched.is_some()
+            || !self.has_timeouts() && self.question.batched.is_some() && !self.is_answered;
+        let will_search =
+            (*can_search && self.has_timeouts() || may_batch) && freedom.of_timeouts && !limits.is_empty();
+        if will_search && !self.is_answered && !is_checking && wave.batches[0].purpose != Purpose::Partitions
+        {
+            // The last run is the one with partitions, or stands for the probes.
+            steps.push((Missing::Search, limits.len() * (FRESH_RUNS as usize + 1)));
+        }
+        let (listed, left) = self.listed_step();
+        let left = left.saturating_sub(runs_in_wave(|batch| {
+            batch.purpose == Purpose::Grid && batch.design == Design::OWN
+        }));
+        if left > 0 {
+            steps.push((listed, if freedom.skips_rest && self.begins_with_answer() { 1 } else { left }));
+        }
+        let has_line = runs_in_wave(|batch| {
+            batch.design.tree4 || batch.design.batcher && batch.purpose == Purpose::Grid
+        }) > 0
+            || self.sweep.of_design(Design::BATCHER).is_some_and(|forecast| !forecast.grid().is_empty());
+        if let Some(batched) =
+            self.question.batched.as_ref().filter(|_| may_batch && !has_line && !freedom.skips_rest)
+        {
+            let repetitions = if freedom.of_runs { 1 } else { batched.grid.repetitions as usize };
+            let planned = if freedom.of_timeouts { LINE_RUNS * repetitions } else { batched.run_count() };
+            steps.push((Missing::Forecast(RunCount { done: 0, planned }), planned));
+        }
+        if self.expects_tree()
+            && runs_in_wave(|batch| batch.design.tree4 && batch.purpose == Purpose::Grid) == 0
+        {
+            steps.push((Missing::Tree, TREE_RUNS as usize));
+        }
+        steps
+    }
+
+    fn expects_tree(&self) -> bool {
+        let attempts = self.sweep.attempts();
+        let first = attempts.iter().map(|attempt| attempt.record).find(|record| record.is_ok());
+        self.design_for_tree().is_some()
+            && self.has_follow_up()
+            && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
+    }
+}

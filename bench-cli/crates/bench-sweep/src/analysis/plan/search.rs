@@ -1,0 +1,337 @@
+//! Searches one line for its best timeout: short runs find where it lies, and fresh runs of full length confirm it.
+
+use std::path::{Path, PathBuf};
+
+use super::line::{Aim, Line, Sample, rounded};
+use super::short_runs::{ShortRun, saves_time};
+use super::wave::at_timeouts;
+use super::{Batch, Halt, Revision, Wave};
+use crate::analysis::advice::{Verdict, assess};
+use crate::analysis::conclusions::MIN_GAIN;
+use crate::analysis::passing::{Judge, Judgement, NextRun};
+use crate::analysis::runs::{Attempt, Check, Design, FailureKind, Length, Purpose};
+use crate::analysis::{Series, SweepRuns};
+use crate::record::RunRecord;
+use crate::spec::{Limits, RunSpec, SweepSpec};
+
+pub(super) const FRESH_RUNS: u32 = 4;
+/// Without room below the limits, a prediction interval decides, and needs more runs.
+const MAX_FRESH_RUNS: u32 = 12;
+const MAX_CHECKS: usize = 5;
+const MAX_PROBE_WAVES: usize = 3;
+
+/// The share of the messages that another check must be expected to save.
+const MIN_GAIN_OF_CHECK: f64 = 0.06;
+
+/// The runs of one design that differ only in their timeout, and the limits within which the best is wanted.
+pub(super) struct Search<'a> {
+    /// All attempts, of every design.
+    pub sweep: &'a SweepRuns,
+    pub design: Design,
+    /// It has one value of each parameter but the timeout.
+    pub spec: SweepSpec,
+    /// Any run of `spec`.
+    pub run: RunSpec,
+    pub limits: Limits,
+    /// The timeout of the node's source.
+    pub written_ms: Option<u64>,
+    /// The listed timeouts, if the search must stay between them.
+    pub range_ms: Option<(u64, u64)>,
+}
+
+/// How a search has ended.
+#[derive(Clone, Debug)]
+pub(super) struct Found {
+    pub is_confirmed: bool,
+    pub aim: Aim,
+    pub line: Line,
+}
+
+impl<'a> Search<'a> {
+    pub(super) fn new(
+        sweep: &'a SweepRuns,
+        design: Design,
+        spec: SweepSpec,
+        limits: Limits,
+    ) -> anyhow::Result<Search<'a>> {
+        let run = spec.first_run()?;
+        Ok(Search { sweep, design, spec, run, limits, written_ms: None, range_ms: None })
+    }
+
+    fn has(&self, run: &RunSpec) -> bool {
+        run.is_on_line_of(&self.run)
+    }
+
+    /// Lists the last attempts on the line that have one of `purposes`.
+    pub(super) fn samples(&self, purposes: &[Purpose]) -> Vec<Sample<'a>> {
+        let mut attempts = self.sweep.attempts();
+        attempts.retain(|attempt| attempt.retried.is_none() && attempt.design == self.design);
+        attempts.retain(|attempt| purposes.contains(&attempt.purpose) && self.has(&attempt.record.run));
+        attempts.into_iter().map(|Attempt { record, length, .. }| Sample { record, length }).collect()
+    }
+
+    /// Returns the result of the `short` run, if it has been made.
+    pub(super) fn short_sample(&self, short: &RunSpec) -> Option<Sample<'a>> {
+        self.samples(&[Purpose::Probe]).into_iter().find(|sample| {
+            sample.record.run.batch_timeout == short.batch_timeout
+                && sample.length == Some(Length::of(&short.settings))
+        })
+    }
+
+    pub(super) fn aim(&self, line: &Line) -> Aim {
+        if let Some((shortest, longest)) = self.range_ms {
+            return line.aim(shortest, longest);
+        }
+        let Some(bound) = self.limits.timeout_bound_ms() else {
+            return line.aim(1, line.points.last().map_or(0, |longest| longest.ms as u64));
+        };
+        match line.aim(1, bound) {
+            // Such a timer may be longer than any latency, if values that a partition held up still arrive in time.
+            Aim::TooCostly(_) if line.delays_nothing() => {
+                line.aim(1, bound.max(self.run.settings.recovery.as_millis() as u64 / 2))
+            }
+            aim => aim,
+        }
+    }
+
+    /// Probes around `center_ms`, and then nearer to where the line points. Returns `known` with the probes.
+    pub(super) fn probe(&self, mut known: Vec<Sample<'a>>, center_ms: f64) -> Result<Vec<Sample<'a>>, Halt> {
+        const WIDE: f64 = 1.33;
+        const NARROW: f64 = 1.1;
+        let mut next = (center_ms, WIDE);
+        for _ in 0..MAX_PROBE_WAVES {
+            let (center, spread) = next;
+            let longest =
+                self.limits.timeout_bound_ms().map_or(f64::INFINITY, |bound| center.max(bound as f64));
+            let mut timeouts = vec![rounded(center / spread), rounded((center * spread).min(longest))];
+            timeouts.dedup();
+            known.extend(self.probes_at(&timeouts)?);
+            let line = Line::new(&known, &self.limits);
+            next = match (self.aim(&line).timeout_ms(), line.unfinished_ms) {
+                (Some(ms), _) if line.covers(ms) || !self.is_worth_a_probe(ms)? => break,
+                (Some(ms), _) => (ms as f64, NARROW),
+                (None, Some(ms)) if line.points.is_empty() => (ms / (2.0 * WIDE), WIDE),
+                (None, _) => break,
+            };
+        }
+        Ok(known)
+    }
+
+    fn is_worth_a_probe(&self, ms: u64) -> anyhow::Result<bool> {
+        let full = at_timeouts(&self.spec, &[ms], 1).first_run()?;
+        Ok(saves_time(&ShortRun::Probe.of(&full, &[self.limits], self.spec.seed), &full))
+    }
+
+    fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
+        let mut samples = Vec::new();
+        let mut missing = Vec::new();
+        for full in at_timeouts(&self.spec, timeouts_ms, 1).runs()? {
+            let short = ShortRun::Probe.of(&full, &[self.limits], self.spec.seed);
+            match self.short_sample(&short) {
+                Some(sample) => samples.push(sample),
+                None => missing.push(short),
+            }
+        }
+        if missing.is_empty() {
+            return Ok(samples);
+        }
+        let timeouts: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
+        let note = format!("search: try {} ms in short runs{}", timeouts.join(" and "), self.design.suffix());
+        Err(Halt::Run(Wave::new(note, Batch::like(self.design, Purpose::Probe, &self.spec, missing)?)))
+    }
+
+    /// Lists the checks on this line within these limits, oldest first.
+    pub(super) fn checks(&self) -> Vec<&'a Check> {
+        let checks = self.sweep.of_design(self.design).into_iter().flat_map(|runs| &runs.checks);
+        let bounds = self.limits.goal().bounds;
+        checks
+            .filter(|check| check.goal.bounds == bounds && check.planned().is_ok_and(|run| self.has(&run)))
+            .collect()
+    }
+
+    /// Checks timeouts with fresh runs until one is confirmed, and no other is expected to be clearly better.
+    pub(super) fn confirm(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
+        let checks = self.checks();
+        for check in &checks {
+            known.extend(self.fresh_runs(check)?.into_iter().map(|record| Sample { record, length: None }));
+        }
+        let mut line = Line::new(&known, &self.limits);
+        let failures = self.sweep.failures();
+        let failed = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
+        let failed = failed.map(|failure| &failure.attempt.record.run).filter(|run| self.has(run));
+        line.failed_ms.extend(failed.filter_map(RunSpec::batch_timeout_ms).map(|ms| ms as f64));
+        let aim = self.aim(&line);
+        let judge = Judge::new(&failures);
+        let mut confirmed = Vec::new();
+        for &check in &checks {
+            if self.confirms(check, &known, &line, &judge)? {
+                confirmed.push(check);
+            }
+        }
+        confirmed
+            .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
+        self.ensure_stored(&checks, &confirmed)?;
+        let best = confirmed.last().map(|check| check.timeout_ms());
+        match self.next_to_check(aim, &line, &known, best) {
+            Some(ms) if checks.len() < MAX_CHECKS && checks.iter().all(|check| check.timeout_ms() != ms) => {
+                Err(Halt::Run(self.new_check(ms)?))
+            }
+            _ => Ok(Found { is_confirmed: best.is_some(), aim, line }),
+        }
+    }
+
+    /// Returns the runs of `check` up to its first miss. Later ones depend on how many ran at a time.
+    fn fresh_runs(&self, check: &'a Check) -> Result<Vec<&'a RunRecord>, Halt> {
+        let runs = in_order(&check.runs);
+        if let Some(count) = (1..=runs.len()).find(|count| is_ruled_out(&runs[..*count], &self.limits)) {
+            return Ok(runs[..count].to_vec());
+        }
+        if runs.len() < check.spec.run_count() {
+            return Err(Halt::Run(self.check_wave(check.spec.clone(), &check.folder, &check.runs)?));
+        }
+        Ok(runs)
+    }
+
+    fn confirms(
+        &self,
+        check: &Check,
+        known: &[Sample<'_>],
+        line: &Line,
+        judge: &Judge,
+    ) -> Result<bool, Halt> {
+        let ms = check.timeout_ms();
+        let runs = full_runs_at(known, ms);
+        let Some(point) =
+            line.at(ms).filter(|_| judge.judge(&self.limits, &runs, NextRun::Within) == Judgement::Passed)
+        else {
+            return Ok(false);
+        };
+        if self.written_ms == Some(ms) {
+            return Ok(true);
+        }
+        if self.is_contradicted(ms, known) {
+            return Ok(false);
+        }
+        if point.latency < 1.0 && point.cost < 1.0 {
+            return Ok(true);
+        }
+        if let Aim::Roomy(_) = self.aim(line) {
+            return Ok(false);
+        }
+        let verdict =
+            Series::group(&check.runs).first().map(|series| assess(series, &self.limits)[0].verdict);
+        if verdict == Some(Verdict::Unclear) && check.spec.grid.repetitions < MAX_FRESH_RUNS {
+            let longer = at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
+            return Err(Halt::Run(self.check_wave(longer, &check.folder, &check.runs)?));
+        }
+        Ok(verdict == Some(Verdict::Pass))
+    }
+
+    /// Returns whether a somewhat shorter timeout was too slow. The fresh runs at `ms` were then lucky.
+    fn is_contradicted(&self, ms: u64, known: &[Sample<'_>]) -> bool {
+        let goal = self.limits.goal();
+        let shorter = known.iter().filter(|sample| sample.length.is_none()).map(|sample| sample.record);
+        let shorter = shorter
+            .filter(|record| record.batch_timeout_ms().is_some_and(|other| (ms / 2..ms).contains(&other)));
+        shorter
+            .filter(|record| record.is_ok() && !record.is_late())
+            .any(|record| goal.missed_by(&[record]).iter().any(|metric| metric.is_latency()))
+    }
+
+    /// Returns the messages by which timeouts compete. The source's own wins a tie.
+    fn score(&self, line: &Line, ms: u64) -> f64 {
+        let handicap = if self.written_ms == Some(ms) { 1.0 - MIN_GAIN } else { 1.0 };
+        line.messages_at(ms) * handicap
+    }
+
+    fn next_to_check(&self, aim: Aim, line: &Line, known: &[Sample<'_>], best: Option<u64>) -> Option<u64> {
+        let aimed = match aim {
+            Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(ms),
+            Aim::TooCostly(_) | Aim::TooSlow => None,
+        };
+        // The source's own timeout needs no room. It yields only to a better one, or if a run misses.
+        let written =
+            self.written_ms.filter(|ms| self.may_pass(*ms, known) && !line.failed_ms.contains(&(*ms as f64)));
+        // A shorter timeout saves no messages, whatever a short run has read.
+        let written = written.filter(|ms| best.is_none_or(|best| *ms > best));
+        let next = written
+            .into_iter()
+            .chain(aimed)
+            .min_by(|a, b| self.score(line, *a).total_cmp(&self.score(line, *b)))?;
+        let bar = match best {
+            Some(best) => self.score(line, best) * (1.0 - MIN_GAIN_OF_CHECK),
+            None if written.is_none() && has_no_effect(line) => return None,
+            None => f64::INFINITY,
+        };
+        (self.score(line, next) < bar).then_some(next)
+    }
+
+    /// Returns whether `ms` has runs, and all of them were within the limits.
+    fn may_pass(&self, ms: u64, known: &[Sample<'_>]) -> bool {
+        let mut samples =
+            known.iter().filter(|sample| sample.record.batch_timeout_ms() == Some(ms)).peekable();
+        samples.peek().is_some() && samples.all(|sample| sample.is_within(&self.limits))
+    }
+
+    /// Halts unless the stored confirmations among `checks` are those that are `confirmed`, in this order.
+    fn ensure_stored(&self, checks: &[&Check], confirmed: &[&Check]) -> Result<(), Halt> {
+        let confirmed: Vec<PathBuf> = confirmed.iter().map(|check| check.folder.clone()).collect();
+        let stored = self.sweep.of_design(self.design).into_iter().flat_map(|runs| &runs.confirmations);
+        let mut stored: Vec<PathBuf> = stored.map(|confirmation| confirmation.check.clone()).collect();
+        stored.retain(|folder| checks.iter().any(|check| check.folder == *folder));
+        if stored == confirmed {
+            return Ok(());
+        }
+        stored.retain(|folder| !confirmed.contains(folder));
+        Err(Halt::Revise(Revision { design: self.design, limits: self.limits, confirmed, withdrawn: stored }))
+    }
+
+    /// Starts a check, whose seeds differ from those of the grid and of earlier checks.
+    fn new_check(&self, ms: u64) -> anyhow::Result<Wave> {
+        let number = self.sweep.of_design(self.design).map_or(0, |runs| runs.checks.len()) + 1;
+        let mut spec = at_timeouts(&self.spec, &[ms], FRESH_RUNS);
+        spec.seed = spec.seed.wrapping_sub(u64::from(FRESH_RUNS) * number as u64);
+        spec.limits = vec![self.limits];
+        self.check_wave(spec, &Path::new(Design::SEARCH_FOLDER).join(Check::folder_name(number)), &[])
+    }
+
+    fn check_wave(&self, spec: SweepSpec, folder: &Path, done: &[RunRecord]) -> anyhow::Result<Wave> {
+        let mut runs = spec.runs()?;
+        runs.retain(|run| done.iter().all(|record| record.run.repetition != run.repetition));
+        let note = format!(
+            "check: {} ms{}",
+            spec.first_run()?.batch_timeout_ms().unwrap_or(0),
+            self.design.suffix()
+        );
+        let batch = Batch::new(self.design, Purpose::Check, spec, runs);
+        Ok(Wave::new(
+            note,
+            Batch { folder: self.design.folder().join(folder), ends_at_miss: Some(self.limits), ..batch },
+        ))
+    }
+}
+
+/// Returns whether neither messages nor latency depend on the timeout, as for a node that does not read it.
+fn has_no_effect(line: &Line) -> bool {
+    let [first, .., last] = &line.points[..] else { return false };
+    line.delays_nothing() && last.messages > first.messages * (1.0 - MIN_GAIN)
+}
+
+fn full_runs_at<'a>(samples: &[Sample<'a>], ms: u64) -> Vec<&'a RunRecord> {
+    let full = samples.iter().filter(|sample| sample.length.is_none()).map(|sample| sample.record);
+    full.filter(|record| record.is_result() && record.batch_timeout_ms() == Some(ms)).collect()
+}
+
+/// Returns the repetitions from the first on, up to one that is missing.
+fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
+    (1..).map_while(|repetition| runs.iter().find(|record| record.run.repetition == repetition)).collect()
+}
+
+fn is_ruled_out(runs: &[&RunRecord], limits: &Limits) -> bool {
+    Judge::default().judge(limits, runs, NextRun::Unknown).is_ruled_out()
+}
+
+/// Returns whether the `runs` of a check so far have decided against its timeout.
+pub(crate) fn has_lost(runs: &[RunRecord], limits: &Limits) -> bool {
+    is_ruled_out(&in_order(runs), limits)
+}

@@ -1,0 +1,102 @@
+//! How good the planner's answers are, over many seeds.
+
+use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
+use super::rows::{Measure, Sweep};
+use crate::analysis::plan::wave::at_timeouts;
+use crate::spec::RunSpec;
+
+/// Returns the final answer, and the number of runs beside the listed ones.
+fn follow(own_ms: u64, seed: u64, measure: Measure<'_>) -> (Option<u64>, usize) {
+    let sweep = Sweep::with_timer(own_ms, seed).finished(measure);
+    (sweep.answer_ms(), sweep.run_count() - sweep.attempts.grid().len())
+}
+
+/// Asserts how often the answer passes fresh runs, and what it costs beside the longest timeout at which 95 % pass.
+fn assert_answers_pass(seeds: u64, skips_rest: bool) {
+    const FRESH: u32 = 20;
+    for (noise, fast) in [(0.005, 0), (0.025, 0), (0.05, 0), (0.01, 30), (0.01, 60)] {
+        let best = go_node((1000.0 / (1.0 + 1.645 * noise) + 15.0) / 1.457).0;
+        let mut passed = 0;
+        let mut runs = Vec::new();
+        let mut regret = Vec::new();
+        for seed in 0..seeds {
+            let mut sweep = Sweep::with_timer(120, 1000 * seed);
+            sweep.question.freedom.skips_rest = skips_rest;
+            let sweep = sweep.finished(&|run| in_groups(run, noise, fast));
+            let timeout = sweep.answer_ms().unwrap();
+            let mut fresh = at_timeouts(&sweep.question.spec, &[timeout], FRESH);
+            fresh.seed += 500;
+            let fresh = fresh.runs().unwrap().into_iter().map(|run| in_groups(run, noise, fast));
+            passed += fresh.filter(|run| LIMITS.are_met_by(run)).count();
+            runs.push((sweep.run_count() - sweep.attempts.grid().len()) as f64);
+            regret.push((go_node(timeout as f64).0 / best - 1.0) * 100.0);
+        }
+        let rate = passed as f64 / f64::from(FRESH) / seeds as f64;
+        let runs = spread(runs);
+        let regret = spread(regret);
+        println!(
+            "noise {noise}, {fast} % fast: {:.1} % pass, further runs {runs:?}, regret {regret:.1?} %",
+            100.0 * rate
+        );
+        assert!(skips_rest && fast > 0 || rate >= 0.95 && runs[1] < 15.0 && regret[2] < 15.0);
+    }
+}
+
+#[test]
+fn recommended_values_pass() {
+    assert_answers_pass(8, false);
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_recommended_values_pass() {
+    assert_answers_pass(300, false);
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_first_answers_pass() {
+    assert_answers_pass(300, true);
+}
+
+#[test]
+fn the_line_is_followed_beyond_both_ends_of_the_grid_and_into_a_narrow_window() {
+    let cases: [(Model, _); 3] = [
+        (|ms| (go_node(ms).0, 100.0 + 0.5 * ms), 1500..=1700),
+        (|ms| (go_node(ms).0 / 2.0, 800.0 + 5.0 * ms), 20..=30),
+        (|ms| (7000.0 / ms, 2.2 * ms), 380..=430),
+    ];
+    for (model, expected) in cases {
+        let (timeout, runs) = follow(120, 1, &|run| measure(run, model, 0.01));
+        assert!(timeout.is_some_and(|ms| expected.contains(&ms)) && runs < 15, "{timeout:?} {runs}");
+    }
+}
+
+#[test]
+fn the_value_of_the_source_yields_only_to_a_better_one_or_if_it_fails() {
+    let answer = |own, model: Model| follow(own, 1, &|run| measure(run, model, 0.003)).0.unwrap();
+    assert_eq!(answer(683, go_node), 683);
+    assert_eq!(answer(120, |ms| (5.0, ms)), 120);
+    assert!((600..680).contains(&answer(720, go_node)));
+}
+
+#[test]
+fn noisy_messages_do_not_shorten_the_timeout_of_the_source() {
+    for seed in 0..30 {
+        let noisy = |run: RunSpec| {
+            let factor = 1.0 + 0.15 * normal(run.seed.unwrap() + 3);
+            let record = measure(run, go_node, 0.003);
+            let messages = record.msgs_per_op().map(|messages| messages * factor);
+            record.with(|record| record.metrics_mut().msgs_per_op = messages)
+        };
+        let (timeout, _) = follow(670, 1000 * seed, &noisy);
+        assert!(timeout >= Some(670), "{seed}: {timeout:?}");
+    }
+}
+
+#[test]
+fn no_timeout_is_checked_that_has_too_many_messages() {
+    let sweep =
+        Sweep::with_timer(120, 1).finished(&|run| measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01));
+    assert!(sweep.answer_ms().is_none() && sweep.attempts.checks.is_empty(), "{:?}", sweep.waves);
+}

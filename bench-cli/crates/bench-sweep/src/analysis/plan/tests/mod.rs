@@ -1,0 +1,139 @@
+//! The sequences of waves, on rows that models make.
+
+mod answers;
+pub(crate) mod models;
+pub(crate) mod rows;
+
+use bench_test::options::engine::EngineKind;
+
+use self::models::{Model, go_node, measure, with_lost_values};
+use self::rows::Sweep;
+use super::{Abridged, Missing, plan};
+use crate::analysis::runs::Purpose;
+use crate::record::RunRecord;
+use crate::spec::RunSpec;
+
+fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
+    move |run| measure(run, model, 0.003)
+}
+
+/// Forwards each value at once, unless it is behind a batcher.
+fn unbatched(run: RunSpec) -> RunRecord {
+    measure(run, |ms| if ms == 0.0 { (56.0, 450.0) } else { (3000.0 / (ms + 50.0), 450.0 + 2.5 * ms) }, 0.003)
+}
+
+#[test]
+fn the_answer_comes_before_the_listed_values() {
+    let sweep = Sweep::with_timer(120, 1).finished(&quiet(go_node));
+    assert_eq!(sweep.waves, ["1 Probe", "2 Probe", "4 Check + 1 Partitions + 1 Grid", "20 Grid"]);
+    assert_eq!(sweep.first_answer, Some((9, sweep.answer_ms())));
+    assert!((620..=660).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
+}
+
+#[test]
+fn under_maelstrom_the_answer_takes_at_most_ten_runs() {
+    let sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom).finished(&quiet(go_node));
+    assert!(sweep.first_answer.is_some_and(|(runs, ms)| runs <= 10 && ms.is_some()), "{:?}", sweep.waves);
+}
+
+#[test]
+fn the_listed_values_can_be_skipped_and_made_later() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    sweep.question.freedom.skips_rest = true;
+    let mut sweep = sweep.finished(&quiet(go_node));
+    assert_eq!((sweep.run_count(), sweep.abridged), (9, Some(Abridged::OnRequest)));
+    sweep.question.freedom.skips_rest = false;
+    assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
+}
+
+#[test]
+fn given_timeouts_keep_their_full_product_and_come_first() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    sweep.question.freedom.of_timeouts = false;
+    let sweep = sweep.finished(&quiet(go_node));
+    assert_eq!(sweep.waves, ["21 Grid", "1 Partitions"]);
+}
+
+#[test]
+fn a_forecast_repeats_no_run_that_has_lost() {
+    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
+    let check = "4 Check with a batcher + 1 Partitions with a batcher + 1 Grid";
+    assert_eq!(sweep.waves, ["1 Probe", "2 Probe with a batcher", check, "3 Grid with a batcher"]);
+    assert!((180..=200).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
+}
+
+#[test]
+fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
+    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&quiet(|_| (12.0, 300.0)));
+    assert_eq!(sweep.waves, ["1 Probe", "3 Grid", "1 Partitions"]);
+}
+
+#[test]
+fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
+    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| with_lost_values(unbatched(run)));
+    assert_eq!((sweep.run_count(), sweep.abridged), (2, Some(Abridged::Fails)));
+}
+
+#[test]
+fn a_short_run_that_only_lacked_time_is_no_failure() {
+    let sweep = Sweep::with_timer(500, 1).finished(&quiet(|ms| (go_node(ms).0, 4.0 * ms)));
+    let attempts = sweep.attempts.attempts();
+    assert!(
+        attempts.iter().any(|attempt| attempt.purpose == Purpose::Probe && attempt.record.has_lost_values())
+    );
+    assert!(sweep.attempts.failures().is_empty() && sweep.answer_ms().is_some(), "{:?}", sweep.waves);
+}
+
+#[test]
+fn a_later_run_that_loses_values_withdraws_the_answer() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    while sweep.first_answer.is_none() {
+        sweep.step(usize::MAX, &quiet(go_node));
+    }
+    let answer = sweep.answer_ms();
+    let fresh = sweep.attempts.checks[0].runs[0].clone();
+    sweep.attempts.add(Purpose::Confirm, [with_lost_values(fresh)]);
+    let sweep = sweep.finished(&quiet(go_node));
+    assert!(sweep.answer_ms().is_some() && sweep.answer_ms() < answer, "{:?}", sweep.answer_ms());
+}
+
+#[test]
+fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
+    let retries = |run: RunSpec| match run.parameters.first() {
+        Some(_) => unbatched(run),
+        None => measure(run, |ms| (45.0 + 5000.0 / ms, 450.0), 0.003),
+    };
+    let sweep = Sweep::with_timer(100, 1).finished(&retries);
+    assert_eq!(sweep.abridged, Some(Abridged::NoBatchTimeout), "{:?}", sweep.waves);
+    assert!(sweep.answer_ms().is_some() && sweep.run_count() <= 20, "{:?}", sweep.waves);
+}
+
+#[test]
+fn a_timer_that_delays_nothing_is_followed_while_messages_fall() {
+    let sweep = Sweep::with_timer(100, 1).finished(&quiet(|ms| (12.0 + 12_000.0 / ms, 450.0)));
+    assert!(sweep.answer_ms() > Some(1500), "{:?} {:?}", sweep.answer_ms(), sweep.waves);
+}
+
+#[test]
+fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
+    let timer = quiet(go_node);
+    let cases: [(Option<u64>, rows::Measure<'_>); 2] = [(Some(120), &timer), (None, &unbatched)];
+    for (own_ms, measure) in cases {
+        let mut stopped = Sweep::new(own_ms, 1, EngineKind::Simulated);
+        let whole = stopped.clone().finished(measure);
+        while stopped.step(1, measure) {
+            let next = plan(&stopped.question, &stopped.attempts).unwrap();
+            assert_eq!(next.wave.is_some(), !next.missing.is_empty());
+        }
+        assert_eq!((stopped.answer_ms(), stopped.run_count()), (whole.answer_ms(), whole.run_count()));
+    }
+}
+
+#[test]
+fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
+    let sweep = Sweep::with_timer(120, 1);
+    let first = plan(&sweep.question, &sweep.attempts).unwrap();
+    let made = sweep.finished(&quiet(go_node)).run_count();
+    assert!((made / 2..made * 2).contains(&first.runs_after), "{} of {made}", first.runs_after);
+    assert!(matches!(first.missing[..], [Missing::Search, Missing::Listed(_)]), "{:?}", first.missing);
+}

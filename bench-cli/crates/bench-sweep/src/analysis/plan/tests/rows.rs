@@ -1,0 +1,146 @@
+//! Executes plans on rows in memory.
+
+use std::time::Duration;
+
+use bench_test::options::engine::EngineKind;
+use bench_test::options::value::Value;
+use bench_test::options::value_list::ValueList;
+
+use super::models::LIMITS;
+use crate::analysis::plan::{Abridged, Batch, Freedom, Plan, Question, plan};
+use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
+use crate::analysis::{SweepRuns, View, conclude};
+use crate::record::RunRecord;
+use crate::spec::RunSpec;
+use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use crate::spec::parameter::BATCH_TIMEOUT;
+
+pub(crate) type Measure<'a> = &'a dyn Fn(RunSpec) -> RunRecord;
+
+/// A sweep of `--source . --challenge 3e`.
+#[derive(Clone)]
+pub(crate) struct Sweep {
+    pub question: Question,
+    pub attempts: SweepRuns,
+    /// The runs of each wave so far, in words.
+    pub waves: Vec<String>,
+    /// The number of runs, and the value, when the answer was first known.
+    pub first_answer: Option<(usize, Option<u64>)>,
+    pub abridged: Option<Abridged>,
+}
+
+impl Sweep {
+    /// The source has a timer of `own_ms`.
+    pub fn with_timer(own_ms: u64, seed: u64) -> Sweep {
+        Sweep::new(Some(own_ms), seed, EngineKind::Simulated)
+    }
+
+    pub fn new(own_ms: Option<u64>, seed: u64, engine: EngineKind) -> Sweep {
+        let mut file = SpecFile { limits: vec![LIMITS], ..SpecFile::default() };
+        let mut timeouts: Vec<u64> =
+            DEFAULT_BATCH_TIMEOUTS.split(',').map(|ms| ms.parse().unwrap()).chain(own_ms).collect();
+        timeouts.sort_unstable();
+        timeouts.dedup();
+        let timeouts: Vec<String> = timeouts.iter().map(u64::to_string).collect();
+        let list = if own_ms.is_some() { timeouts.join(",") } else { "none".to_owned() };
+        file.parameters.insert(BATCH_TIMEOUT.to_owned(), ValueList(list));
+        file.node.bin = Some("/bin/cat".into());
+        file.node.env.extend(own_ms.map(|_| "FLUSH_MS={batch_timeout_ms}".parse().unwrap()));
+        let spec = file.resolve(engine, seed).unwrap();
+        let written = own_ms.map(|ms| (BATCH_TIMEOUT.to_owned(), Value::Duration(Duration::from_millis(ms))));
+        let mut attempts = SweepRuns::default();
+        attempts.written = Vec::from_iter(written);
+        attempts.spec = Some(spec.clone());
+        attempts.patch_base = own_ms.map(|_| PatchBase { source: ".".into(), sweep: "out".into() });
+        let mut batched = spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())).unwrap();
+        if own_ms.is_some() {
+            *batched.env.last_mut().unwrap() = "FLUSH={timer}".parse().unwrap();
+        }
+        let question = Question {
+            is_listed: true,
+            limits: vec![LIMITS],
+            freedom: Freedom { of_timeouts: true, of_runs: true, of_topology: false, skips_rest: false },
+            written: attempts.written.clone(),
+            can_search: true,
+            batched: Some(batched),
+            ends_at_failure: true,
+            spec,
+        };
+        Sweep { question, attempts, waves: Vec::new(), first_answer: None, abridged: None }
+    }
+
+    pub fn finished(mut self, measure: Measure<'_>) -> Sweep {
+        while self.step(usize::MAX, measure) {
+            assert!(self.waves.len() < 200, "{:#?}", self.waves);
+        }
+        self
+    }
+
+    /// Makes at most `max_runs` of the next wave. Returns whether there was one.
+    pub fn step(&mut self, max_runs: usize, measure: Measure<'_>) -> bool {
+        let Plan { wave, revisions, is_answered, abridged, .. } =
+            plan(&self.question, &self.attempts).unwrap();
+        revisions.iter().for_each(|revision| self.attempts.revise(revision));
+        self.abridged = abridged;
+        if is_answered && self.first_answer.is_none() {
+            self.first_answer = Some((self.run_count(), self.answer_ms()));
+        }
+        let Some(wave) = wave else { return false };
+        let batches: Vec<String> = wave.batches.iter().map(in_words).collect();
+        self.waves.push(batches.join(" + "));
+        for (batch, run) in wave.runs().take(max_runs) {
+            self.store(batch, measure(run.clone()));
+        }
+        true
+    }
+
+    fn store(&mut self, batch: &Batch, record: RunRecord) {
+        let full = Length::of(&self.question.spec.first_run().unwrap().settings);
+        let owner = if batch.is_short() { Design { tree4: false, ..batch.design } } else { batch.design };
+        let runs = of_design(&mut self.attempts, owner);
+        match batch.purpose {
+            Purpose::Probe => runs.add_probe(record, batch.design, full, None),
+            Purpose::Grid => {
+                runs.spec = Some(batch.spec.clone());
+                runs.add_row(record);
+            }
+            Purpose::Check => {
+                let folder = batch.folder.strip_prefix(batch.design.folder()).unwrap();
+                let earlier = runs.checks.pop_if(|check| check.folder == folder);
+                let records = earlier.into_iter().flat_map(|check| check.runs).chain([record]).collect();
+                runs.checks.push(Check::new(folder.to_owned(), batch.spec.clone(), records));
+            }
+            purpose => runs.add(purpose, [record]),
+        }
+    }
+
+    pub fn run_count(&self) -> usize {
+        self.attempts.attempts().len()
+    }
+
+    /// Returns the recommended timeout: the node's own, or else that of a batcher.
+    pub fn answer_ms(&self) -> Option<u64> {
+        let conclusions = conclude(&self.attempts, View::new(&self.question.limits));
+        let designs = [&conclusions].into_iter().chain(conclusions.with_batcher());
+        let mut decisions = designs.flat_map(|conclusions| conclusions.decisions());
+        decisions.find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
+    }
+}
+
+fn of_design(sweep: &mut SweepRuns, design: Design) -> &mut SweepRuns {
+    if sweep.design == design {
+        return sweep;
+    }
+    let child = if design.batcher && !sweep.design.batcher { Design::BATCHER } else { design };
+    let index = sweep.forecasts.iter().position(|forecast| forecast.design == child).unwrap_or_else(|| {
+        let mut forecast = SweepRuns::default();
+        forecast.design = child;
+        sweep.forecasts.push(forecast);
+        sweep.forecasts.len() - 1
+    });
+    of_design(&mut sweep.forecasts[index], design)
+}
+
+fn in_words(batch: &Batch) -> String {
+    format!("{} {:?}{}", batch.runs.len(), batch.purpose, batch.design.suffix())
+}

@@ -1,0 +1,105 @@
+//! The runs that are executed together, and where each is stored.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+
+use crate::analysis::runs::{Design, Purpose};
+use crate::spec::{Limits, RunSpec, SweepSpec};
+
+/// Runs that do not depend on each other's results.
+#[derive(Clone, Debug, Default)]
+pub struct Wave {
+    /// Tells the user what the runs are for. Empty for the listed values.
+    pub note: String,
+    pub batches: Vec<Batch>,
+}
+
+/// The runs of a wave that share a folder.
+#[derive(Clone, Debug)]
+pub struct Batch {
+    pub design: Design,
+    pub purpose: Purpose,
+    /// Relative to the sweep's folder.
+    pub folder: PathBuf,
+    /// It has the values of all `runs`.
+    pub spec: SweepSpec,
+    pub runs: Vec<RunSpec>,
+    /// The number of messages at which a run has lost, and is cut short.
+    pub max_messages: Option<u64>,
+    /// For a check: the limits whose first miss makes its other runs, and the one with partitions, pointless.
+    pub ends_at_miss: Option<Limits>,
+}
+
+impl Wave {
+    pub fn new(note: impl Into<String>, batch: Batch) -> Wave {
+        Wave { note: note.into(), batches: vec![batch] }
+    }
+
+    pub fn runs(&self) -> impl Iterator<Item = (&Batch, &RunSpec)> {
+        self.batches.iter().flat_map(|batch| batch.runs.iter().map(move |run| (batch, run)))
+    }
+}
+
+impl Batch {
+    /// Creates a batch of some `runs` of `spec`, in the usual folder of their purpose.
+    pub fn new(design: Design, purpose: Purpose, spec: SweepSpec, runs: Vec<RunSpec>) -> Batch {
+        Batch {
+            design,
+            purpose,
+            folder: design.folder_of(purpose),
+            spec,
+            runs,
+            max_messages: None,
+            ends_at_miss: None,
+        }
+    }
+
+    pub fn is_short(&self) -> bool {
+        self.purpose == Purpose::Probe
+    }
+
+    /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.
+    pub(super) fn like(
+        design: Design,
+        purpose: Purpose,
+        spec: &SweepSpec,
+        runs: Vec<RunSpec>,
+    ) -> anyhow::Result<Batch> {
+        let like =
+            SweepSpec::like(Some(spec), &runs.iter().collect::<Vec<_>>()).context("a batch has no run")?;
+        Ok(Batch::new(design, purpose, SweepSpec { axis: None, ..like }, runs))
+    }
+}
+
+impl Design {
+    pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
+    pub(crate) const TREE_FOLDER: &str = "answer/tree4";
+    pub(crate) const PROBES_FOLDER: &str = "answer/probes";
+    pub(crate) const SEARCH_FOLDER: &str = "answer/search";
+    pub(crate) const PARTITIONS_FOLDER: &str = "answer/partitions";
+
+    /// Returns the folder that has the design's `answer`, from the sweep's folder.
+    pub(crate) fn folder(self) -> &'static Path {
+        Path::new(if self.batcher { Design::BATCHER_FOLDER } else { "" })
+    }
+
+    fn folder_of(self, purpose: Purpose) -> PathBuf {
+        match purpose {
+            Purpose::Probe => self.folder().join(Design::PROBES_FOLDER),
+            Purpose::Partitions => self.folder().join(Design::PARTITIONS_FOLDER),
+            Purpose::Grid if self.tree4 => self.folder().join(Design::TREE_FOLDER),
+            Purpose::Grid => self.folder().to_owned(),
+            _ => self.folder().join(Design::SEARCH_FOLDER),
+        }
+    }
+}
+
+/// Returns `spec` with only these timeouts, each with `repetitions`.
+pub(super) fn at_timeouts(spec: &SweepSpec, timeouts_ms: &[u64], repetitions: u32) -> SweepSpec {
+    let mut at = SweepSpec { axis: None, ..spec.clone() };
+    at.grid.set_timeouts(timeouts_ms.iter().copied().map(Duration::from_millis));
+    at.grid.repetitions = repetitions;
+    at
+}

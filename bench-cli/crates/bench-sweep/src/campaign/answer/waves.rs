@@ -1,0 +1,160 @@
+//! Turns a planned wave into the parts that the scheduler executes: one for each folder.
+
+use std::path::{Path, PathBuf};
+
+use crate::analysis::SweepRuns;
+use crate::analysis::plan::{Batch, Wave};
+use crate::analysis::runs::{Design, Purpose};
+use crate::campaign::sweep::wave::{self, Part};
+use crate::campaign::sweep::{
+    CSV_FILE, Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
+};
+use crate::spec::{RunSpec, SweepSpec};
+
+/// Executes the first wave of a command, with the preflight checks. It also has the stored runs that are repeated.
+pub(super) fn execute_first(
+    wave: &Wave,
+    spec: &SweepSpec,
+    attempts: &SweepRuns,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<Ended> {
+    let mut wave = wave.clone();
+    let retries_failed = options.existing == Existing::RetryFailed;
+    add(
+        &mut wave,
+        Batch::new(Design::OWN, Purpose::Grid, spec.clone(), runs_to_repeat(attempts.grid(), retries_failed)),
+    );
+    if options.existing != Existing::Replace {
+        for subfolder in subfolders_with_runs(&options.directory, Path::new(super::manifest::FOLDER)) {
+            if let Some(batch) = repetitions_in(&options.directory, subfolder, retries_failed)? {
+                add(&mut wave, batch);
+            }
+        }
+    }
+    execute_with_grid(&wave, spec, options, options.preflight, observer)
+}
+
+/// Executes a later wave. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.
+pub(super) fn execute(
+    wave: &Wave,
+    spec: &SweepSpec,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<Ended> {
+    let mut wave = wave.clone();
+    add(&mut wave, Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()));
+    execute_with_grid(&wave, spec, options, false, observer)
+}
+
+fn execute_with_grid(
+    wave: &Wave,
+    spec: &SweepSpec,
+    options: &Options,
+    checks: bool,
+    observer: &mut impl Observer,
+) -> anyhow::Result<Ended> {
+    let mut parts = parts(wave, options)?;
+    parts.sort_by_key(|part| part.options.directory != options.directory);
+    parts[0].spec.clone_from(spec);
+    Ok(wave::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
+}
+
+/// Executes a wave of `tune`, and returns how its first batch has ended.
+pub(crate) fn execute_batches(
+    wave: &Wave,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<Ended> {
+    Ok(wave::execute(parts(wave, options)?, &options.directory, options.preflight, observer)?.swap_remove(0))
+}
+
+/// Adds `batch`, or its runs to the batch that has the same folder.
+fn add(wave: &mut Wave, batch: Batch) {
+    match wave.batches.iter_mut().find(|other| other.folder == batch.folder) {
+        Some(other) => other.runs.extend(batch.runs),
+        None => wave.batches.push(batch),
+    }
+}
+
+fn parts(wave: &Wave, options: &Options) -> anyhow::Result<Vec<Part>> {
+    wave.batches.iter().map(|batch| part(batch, options)).collect()
+}
+
+fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
+    let is_subfolder = batch.folder != Path::new("");
+    let mut options = of_sweep.clone();
+    let mut spec = batch.spec.clone();
+    if is_subfolder {
+        options.directory.push(&batch.folder);
+        options.preflight &=
+            batch.purpose == Purpose::Check && !batch.folder.starts_with(super::manifest::FOLDER);
+    }
+    if batch.design.batcher {
+        options.kept_node = options.kept_node.behind_batcher();
+    }
+    if batch.purpose == Purpose::Probe && options.keep == Keep::All {
+        options.keep = Keep::Failed;
+    }
+    let is_whole = batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.design.tree4;
+    // Opening the sweep's own folder removes the old answer.
+    if is_subfolder && options.existing == Existing::Replace {
+        options.existing = Existing::Resume;
+    } else if is_subfolder
+        && !is_whole
+        && let Some(stored) = folder::spec_in(&options.directory)?
+    {
+        spec.grid.include(&stored.grid);
+    }
+    let runs = batch.runs.clone();
+    Ok(Part {
+        spec,
+        runs: if is_whole { Runs::Among(runs) } else { Runs::Chosen(runs) },
+        options,
+        max_messages: batch.max_messages,
+        ends_at_miss: batch.ends_at_miss,
+        needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
+        remark: match batch.purpose {
+            Purpose::Probe => ", short".to_owned(),
+            Purpose::Partitions => ", with partitions".to_owned(),
+            _ if batch.design.tree4 => ", on tree4".to_owned(),
+            _ => String::new(),
+        },
+    })
+}
+
+/// Returns the runs in a subfolder of the answer that resuming repeats, if it has any.
+fn repetitions_in(
+    directory: &Path,
+    subfolder: PathBuf,
+    retries_failed: bool,
+) -> anyhow::Result<Option<Batch>> {
+    let is_probe = subfolder.ends_with(Design::PROBES_FOLDER);
+    // Reports name a folder that is damaged.
+    let mut rows = folder::records_in(&directory.join(&subfolder)).unwrap_or_default();
+    rows.retain(|row| !is_probe || !row.is_result());
+    let runs: Vec<RunSpec> = runs_to_repeat(&rows, retries_failed);
+    if runs.is_empty() {
+        return Ok(None);
+    }
+    let design = Design { batcher: subfolder.starts_with(Design::BATCHER_FOLDER), tree4: false };
+    let purpose = if is_probe { Purpose::Probe } else { Purpose::Search };
+    Ok(folder::spec_in(&directory.join(&subfolder))?
+        .map(|spec| Batch { folder: subfolder, ..Batch::new(design, purpose, spec, runs) }))
+}
+
+/// Lists the folders below `subfolder` that have a `sweep.csv`, from the sweep's `directory`.
+fn subfolders_with_runs(directory: &Path, subfolder: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in folder::files_in(&directory.join(subfolder)) {
+        if entry.ends_with(CSV_FILE) {
+            found.push(subfolder.to_owned());
+        } else if entry.is_dir() && !entry.ends_with(folder::RUNS_FOLDER) {
+            found.extend(subfolders_with_runs(
+                directory,
+                &subfolder.join(entry.file_name().unwrap_or_default()),
+            ));
+        }
+    }
+    found
+}

@@ -1,0 +1,107 @@
+//! The lines that stay on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
+
+use bench_harness::plural::count;
+use bench_sweep::analysis::plan::Wave;
+use bench_sweep::analysis::runs::{Design, Purpose};
+use bench_sweep::analysis::{Goal, MetricDef};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
+
+/// The runs of one configuration in the current wave.
+struct Group {
+    design: Design,
+    purpose: Purpose,
+    is_as_written: bool,
+    planned: Vec<RunSpec>,
+    records: Vec<RunRecord>,
+}
+
+#[derive(Default)]
+pub(crate) struct Results {
+    groups: Vec<Group>,
+}
+
+impl Results {
+    pub fn new(wave: &Wave, is_as_written: impl Fn(&RunSpec) -> bool) -> Results {
+        let mut groups: Vec<Group> = Vec::new();
+        for (batch, run) in wave.runs() {
+            match groups.iter_mut().find(|group| {
+                group.purpose == batch.purpose && group.planned[0].configuration() == run.configuration()
+            }) {
+                Some(group) => group.planned.push(run.clone()),
+                None => groups.push(Group {
+                    design: batch.design,
+                    purpose: batch.purpose,
+                    is_as_written: batch.design == Design::OWN
+                        && (run.batch_timeout.is_none() || is_as_written(run)),
+                    planned: vec![run.clone()],
+                    records: Vec::new(),
+                }),
+            }
+        }
+        Results { groups }
+    }
+
+    /// Counts a run. Returns the line of its configuration if that was its last.
+    pub fn add(&mut self, record: &RunRecord, goal: &Goal) -> Option<String> {
+        let index = self.groups.iter().position(|group| group.planned.contains(&record.run))?;
+        let group = &mut self.groups[index];
+        group.records.retain(|earlier| earlier.run != record.run);
+        group.records.push(record.clone());
+        if group.records.len() < group.planned.len() {
+            return None;
+        }
+        self.groups.remove(index).line(goal)
+    }
+
+    /// Returns the lines of the configurations whose other runs were not needed.
+    pub fn finish(&mut self, goal: &Goal) -> Vec<String> {
+        self.groups.drain(..).filter_map(|group| group.line(goal)).collect()
+    }
+}
+
+impl Group {
+    /// Returns `None` if no run has anything to show. A failed one has a line of its own.
+    fn line(&self, goal: &Goal) -> Option<String> {
+        let correct: Vec<&RunRecord> = self.records.iter().filter(|record| record.is_ok()).collect();
+        let first = self.records.first()?;
+        let name = self.name(&first.run);
+        match self.purpose {
+            Purpose::Probe if first.has_lost_values() => {
+                Some(format!("{name}, a short run: values were still missing at its end"))
+            }
+            _ if correct.is_empty() => None,
+            Purpose::Partitions => Some(format!("{name}, with partitions: correct")),
+            Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goal))),
+            Purpose::Check => {
+                Some(format!("{name}, {}: {}", count(correct.len(), "fresh run"), figures(&correct, goal)))
+            }
+            _ => Some(format!("{name}, {}: {}", count(correct.len(), "run"), figures(&correct, goal))),
+        }
+    }
+
+    fn name(&self, run: &RunSpec) -> String {
+        let timeout = run.batch_timeout_ms().map(|ms| format!("{ms} ms"));
+        match timeout {
+            Some(timeout) if self.is_as_written => format!("as written ({timeout})"),
+            Some(timeout) => format!("{timeout}{}", self.design.suffix()),
+            None => format!("as written{}", self.design.suffix()),
+        }
+    }
+}
+
+/// Formats the medians, each with its limit if it misses that.
+fn figures(runs: &[&RunRecord], goal: &Goal) -> String {
+    let mut figures = Vec::new();
+    for metric in [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX] {
+        let Some(spread) = metric.spread(runs.iter().copied()) else { continue };
+        let missed = goal.bound(metric).filter(|limit| spread.median >= *limit);
+        let limit = missed.map(|limit| format!(" (limit {limit})")).unwrap_or_default();
+        figures.push(if metric == MetricDef::MSGS_PER_OP {
+            format!("{:.2} msgs/op{limit}", spread.median)
+        } else {
+            format!("{} {}{limit}", metric.label, metric.show(spread.median))
+        });
+    }
+    figures.join(", ")
+}

@@ -1,0 +1,129 @@
+//! What a sweep says while it runs: each result, the answer as soon as it is confirmed, and its withdrawal.
+
+use std::path::Path;
+
+use bench_report::sentences;
+use bench_sweep::analysis::conclusions::{Candidate, Decision};
+use bench_sweep::analysis::plan::{Plan, Question};
+use bench_sweep::analysis::runs::Length;
+use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
+use bench_sweep::campaign::answer::Narrator;
+use bench_sweep::campaign::sweep::{Event, Observer};
+use bench_sweep::spec::RunSpec;
+
+use crate::cli::output::answer;
+use crate::cli::output::progress::Screen;
+use crate::cli::output::results::Results;
+
+pub(super) struct Narration<'a> {
+    screen: &'a mut Screen,
+    question: &'a Question,
+    directory: &'a Path,
+    results: Results,
+    /// The title of each decision that has been announced, with its answer.
+    announced: Vec<(String, RunSpec)>,
+}
+
+impl<'a> Narration<'a> {
+    pub fn new(screen: &'a mut Screen, question: &'a Question, directory: &'a Path) -> Narration<'a> {
+        Narration { screen, question, directory, results: Results::default(), announced: Vec::new() }
+    }
+
+    /// Returns the limits beside which results are shown: the last, as for `best.patch`.
+    fn goal(&self) -> Goal {
+        self.question.limits.last().map(|limits| limits.goal()).unwrap_or_default()
+    }
+
+    /// Withdraws each announced answer that no longer stands, and announces those that are new.
+    fn update_answers(&mut self, plan: &Plan, attempts: &SweepRuns) -> anyhow::Result<()> {
+        let conclusions = conclude(attempts, View::new(&self.question.limits));
+        let confirmed = confirmed_answers(&conclusions);
+        let is_announced = confirmed == self.announced;
+        for (title, run) in self.announced.extract_if(.., |answer| !confirmed.contains(answer)) {
+            let value = sentences::answer::values(&run);
+            self.screen.note(&format!(
+                "{title}: {value} is withdrawn, since {}",
+                why_withdrawn(&conclusions, &title, &run)
+            ));
+            answer::remove_patches(&conclusions, self.directory)?;
+        }
+        if plan.is_answered && plan.wave.is_some() && !is_announced && !confirmed.is_empty() {
+            answer::write_patches(&conclusions, self.directory)?;
+            let lines = sentences::answer::so_far(&conclusions);
+            self.screen.note(answer::text(&lines, &conclusions, self.directory).trim_end());
+            self.screen.note(
+                "The other runs are for the plots. Ctrl-C keeps this answer, and --answer-only skips them.",
+            );
+            self.announced = confirmed;
+        }
+        Ok(())
+    }
+}
+
+fn decisions<'c, 'a>(conclusions: &'c Conclusions<'a>) -> impl Iterator<Item = &'c Decision<'a>> {
+    let designs = [conclusions].into_iter().chain(conclusions.with_batcher());
+    designs.flat_map(Conclusions::decisions).map(|(_, decision)| decision)
+}
+
+fn confirmed_answers(conclusions: &Conclusions<'_>) -> Vec<(String, RunSpec)> {
+    let mut answers = Vec::new();
+    for decision in decisions(conclusions) {
+        let fresh = decision.recommendation().and_then(|answer| answer.confirmation?.runs.first());
+        answers.extend(fresh.map(|record| {
+            (decision.title().to_owned(), RunSpec { repetition: 1, seed: None, ..record.run.clone() })
+        }));
+    }
+    answers
+}
+
+fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> String {
+    let mut candidates =
+        decisions(conclusions).filter(|decision| decision.title() == title).flat_map(Decision::candidates);
+    match candidates.find(|candidate| candidate.run().configuration() == run.configuration()) {
+        Some(Candidate { failure: Some(failed), .. }) => {
+            format!("a later run failed: {}", failed.measured.reason)
+        }
+        Some(candidate) if !candidate.judgement.is_within_limits() => "a later run missed a limit".to_owned(),
+        Some(Candidate { confirmation: Some(_), .. }) => "another value needs fewer messages".to_owned(),
+        _ => "the later runs leave it too little room below a limit".to_owned(),
+    }
+}
+
+impl Observer for Narration<'_> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        let lines = match &event {
+            Event::Completed(_, record) => Vec::from_iter(self.results.add(record, &self.goal())),
+            Event::Ended => self.results.finish(&self.goal()),
+            _ => Vec::new(),
+        };
+        self.screen.on(event)?;
+        lines.iter().for_each(|line| self.screen.note(line));
+        Ok(())
+    }
+}
+
+impl Narrator for Narration<'_> {
+    fn planned(&mut self, plan: &Plan, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+        if let Some(attempts) = attempts.filter(|attempts| plan.has_follow_up && !attempts.grid().is_empty())
+        {
+            self.update_answers(plan, attempts)?;
+        }
+        if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
+            let full = Length::of(&self.question.spec.first_run()?.settings);
+            self.screen.expect(plan.wave.as_ref(), plan.runs_after, full);
+        }
+        // A pipe has a line for each run, and a grid of several series would fill the screen.
+        if let Some(wave) =
+            plan.wave.as_ref().filter(|_| self.screen.hides_runs() && self.question.is_one_line())
+        {
+            self.results = Results::new(wave, |run| self.question.is_as_written(run));
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Narration<'_> {
+    fn drop(&mut self) {
+        self.screen.finish();
+    }
+}
