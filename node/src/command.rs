@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, Parser, ValueEnum};
+use clap::{CommandFactory, FromArgMatches, Parser, ValueEnum};
 
 #[cfg(unix)]
 use crate::batcher::relay::run as run_batcher;
@@ -63,6 +63,15 @@ pub fn command() -> clap::Command {
 }
 
 impl Args {
+    /// Parses the flags, and the variables that stand for them. Behind a batcher, those belong to the other node.
+    fn read(arguments: &[OsString]) -> Args {
+        let mut command = Args::command();
+        if arguments.iter().any(|argument| argument == "--batcher") {
+            command = command.mut_args(|argument| argument.env(None));
+        }
+        Args::from_arg_matches(&command.get_matches_from(arguments)).unwrap_or_else(|error| error.exit())
+    }
+
     fn strategy(&self) -> Result<StrategyKind, &'static str> {
         let most = self.target_msgs_per_op.map(|thousandths| Target::MsgsPerOp { thousandths });
         let target = most.or(self.target_latency.map(Target::Latency));
@@ -94,7 +103,7 @@ enum Strategy {
 /// Runs a node until stdin ends. `arguments` starts with the program's name. Invalid arguments exit the
 /// process with status 2.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let args = Args::parse_from(arguments);
+    let args = Args::read(&arguments.into_iter().collect::<Vec<_>>());
     let batch_timeout = args.batch_timeout.or_else(|| match timeout_from_environment() {
         Ok(timeout) => timeout,
         Err(message) => Args::command().error(ErrorKind::ValueValidation, message).exit(),

@@ -17,8 +17,8 @@ use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::{RunRecord, Status, typed};
 use bench_sweep::spec::{Limits, Parameter};
 use bench_test::challenge::Challenge;
-use bench_test::options::shell;
 use bench_test::options::usage::UsageError;
+use bench_test::options::{batcher, shell};
 use bench_test::output::wrap::wrapped;
 use bench_test::{errln, outln};
 use clap::Args;
@@ -44,7 +44,7 @@ pub(super) struct ImportArgs {
     /// The folder of a run, a results.edn, or a store, which stands for its runs in order of time
     #[arg(value_name = "RUN", required = true)]
     runs: Vec<PathBuf>,
-    /// The batch timeout of each run, in the order of the runs; without a unit, in ms [default: from the logged
+    /// The batch timeout of each run, in the order of the runs; without a unit, in ms; or `none` [default: from the logged
     /// arguments of the node]
     #[arg(long, alias = "batch-timeouts", value_name = "LIST")]
     batch_timeout: Option<String>,
@@ -96,16 +96,19 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// The batch timeout of each run, if it has one.
+type Timeouts = Vec<Option<Duration>>;
+
 /// The runs that are left to import.
 struct Found {
     runs: Vec<StoredRun>,
     records: Vec<RunRecord>,
     /// The list of `--batch-timeout`.
-    given: Option<Vec<Duration>>,
+    given: Option<Timeouts>,
 }
 
 impl Found {
-    fn read(runs: Vec<StoredRun>, given: Option<Vec<Duration>>) -> anyhow::Result<Found> {
+    fn read(runs: Vec<StoredRun>, given: Option<Timeouts>) -> anyhow::Result<Found> {
         Ok(Found { records: runs.iter().map(StoredRun::record).collect::<Result<_, _>>()?, runs, given })
     }
 
@@ -156,20 +159,22 @@ impl Found {
     }
 
     /// Returns the batch timeout of each run, or else asks for them.
-    fn timeouts(&self, args: &ImportArgs) -> anyhow::Result<Vec<Duration>> {
+    fn timeouts(&self, args: &ImportArgs) -> anyhow::Result<Timeouts> {
         let Found { runs, records, given } = self;
         let specs: Vec<_> = records.iter().map(|record| &record.run).collect();
+        let of_batchers: Timeouts = specs.iter().map(|run| batcher::timeout_in(&run.env)).collect();
         let problem = match (given, import::logged_timeouts(&specs)) {
             (Some(timeouts), _) if timeouts.len() == runs.len() => return Ok(timeouts.clone()),
+            (None, _) if of_batchers.iter().all(Option::is_some) => return Ok(of_batchers),
             (None, Some((name, timeouts))) => {
                 outln!("batch timeouts: from the logged {name}");
-                return Ok(timeouts);
+                return Ok(timeouts.into_iter().map(Some).collect());
             }
             (Some(given), _) => format!("--batch-timeout has {}", count(given.len(), "value")),
             (None, None) => "the logs do not show the batch timeouts".to_owned(),
         };
         bail!(UsageError::new(format!(
-            "{problem}; give one for each of {}, in this order:\n{}\n{}{} --batch-timeout {}{}",
+            "{problem}; give one for each of {}, in this order:\n{}\n{}{} --batch-timeout {}\nA run without a batch timeout takes `none`.{}",
             count(runs.len(), "run"),
             listing(runs, records),
             command(&args.runs, &args.out),
@@ -197,11 +202,16 @@ fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
 }
 
 /// Parses a list whose order and repetitions matter, unlike those of a sweep.
-fn parse_timeouts(list: &str) -> Result<Vec<Duration>, UsageError> {
+fn parse_timeouts(list: &str) -> Result<Timeouts, UsageError> {
     let parts = list.split(',').map(|part| Parameter::BatchTimeout.read(part));
     let parts = parts.collect::<anyhow::Result<Vec<_>>>();
     let parts = parts.map_err(|error| UsageError::new(format!("invalid --batch-timeout: {error}")))?;
-    Ok(parts.iter().flatten().filter_map(|choice| choice.value.as_duration()).collect())
+    let mut timeouts = Timeouts::new();
+    for (text, choices) in list.split(',').zip(parts) {
+        timeouts.extend(text.trim().eq_ignore_ascii_case("none").then_some(None));
+        timeouts.extend(choices.iter().filter_map(|choice| choice.value.as_duration()).map(Some));
+    }
+    Ok(timeouts)
 }
 
 /// Keeps the runs of `broadcast` if there are others too, since a store collects those of every challenge.
@@ -258,8 +268,8 @@ fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
 }
 
 /// Warns if the runs are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.
-fn warn_of_order(runs: &[StoredRun], timeouts: &[Duration]) {
-    let given: Vec<u128> = timeouts.iter().map(Duration::as_millis).collect();
+fn warn_of_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) {
+    let given: Vec<u128> = timeouts.iter().flatten().map(Duration::as_millis).collect();
     let named = |run: &StoredRun| {
         let name = run.path.file_name()?.to_str()?;
         name.split(|c: char| !c.is_ascii_digit())

@@ -112,7 +112,7 @@ fn too_many_hops_lead_to_another_topology_that_passes() {
     says(&place, &format!("sweep {flags}"), 0, "passes with the fewest messages");
     // The slowest route has 600 ms on the network, but reads see less.
     let said = says(&place, "plot out --max-latency 595ms -o fit.svg", 0, "no measured configuration passes");
-    assert!(unwrapped(&said).contains("less waiting, or fewer hops"), "{said}");
+    assert!(unwrapped(&said).contains("on the network for 6 hops") && !said.contains("It needs"), "{said}");
 }
 
 /// Starts `sweep`, and interrupts it once it has printed `sign`. Returns its exit status and what it printed after that.

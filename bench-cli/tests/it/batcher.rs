@@ -36,7 +36,10 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     let sweep = format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
     let said = says(&place, &sweep, 3, "no batch timeout");
     let forecast = "batching would pass. Send each peer one message every 300 ms, with the replies in it";
-    assert_says(&said, &["as it is written, the node needs fewer messages", "makes 2 hops", forecast]);
+    assert_says(
+        &said,
+        &["as it is written, the node misses the limit on msgs/op by", "makes 2 hops", forecast],
+    );
     assert!(!said.contains("git apply") && !place.path("out/best.patch").exists(), "{said}");
     assert!(records(&place.path("out")).iter().all(|record| !record.run.has_batcher()));
     let batched = records(&place.path("out/answer/batcher"));
@@ -72,11 +75,11 @@ fn the_line_of_a_forecast_has_three_timeouts() {
     let place = forwarder("", "");
     let limits = "--max-msgs-per-op 0.45 --max-latency 180ms";
     let sweep = format!("sweep --source . {SMALL} --node-count 2 {limits} --out out");
-    says(&place, &sweep, 0, "With a batcher in front");
+    says(&place, &sweep, 0, "with a batcher in front");
     let batched = records(&place.path("out/answer/batcher"));
     let timeouts: BTreeSet<u64> = batched.iter().filter_map(|record| record.run.batch_timeout_ms()).collect();
     assert!(timeouts.len() == 3 && timeouts.iter().all(|ms| *ms < 300), "{timeouts:?}");
-    assert!(!says(&place, &sweep, 0, "With a batcher in front").contains("unfinished"));
+    assert!(!says(&place, &sweep, 0, "with a batcher in front").contains("unfinished"));
     assert_eq!(records(&place.path("out/answer/batcher")), batched);
 }
 
@@ -90,8 +93,8 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
     let passing = says(&place, &sweep("--node-count 2 --max-msgs-per-op 9"), 0, "--spec out --batcher");
     assert_says(&passing, &["as it is written, the node passes", "To see what batching would save"]);
     let far = "--node-count 9 --latency 300 --recovery 3 --max-msgs-per-op 1 --max-latency 500ms";
-    let slow = says(&place, &sweep(far), 0, "Forecast with --topology tree4");
-    assert_says(&slow, &["It needs fewer hops"]);
+    let slow = says(&place, &sweep(far), 0, "Forecast for a tree");
+    assert_says(&slow, &["It needs fewer hops", "build a tree with four children"]);
     assert!(!place.path("out/answer/batcher").exists());
     assert_eq!(records(&place.path("out/answer/tree4")).len(), 2);
     for no_advice in ["--topology grid", "--batch-timeout none"] {

@@ -30,6 +30,14 @@ pub(crate) fn run(timeout: Duration, program: &OsString, args: &[OsString]) -> E
         Ok(node) => node,
         Err(error) => {
             eprintln!("the batcher cannot start {}: {error}", program.display());
+            if let Ok(folder) = std::env::current_dir()
+                && std::path::Path::new(program).is_relative()
+            {
+                eprintln!(
+                    "it has looked in {}, where it was started; give an absolute path",
+                    folder.display()
+                );
+            }
             // These are the statuses of a shell.
             return ExitCode::from(if error.kind() == ErrorKind::NotFound { 127 } else { 126 });
         }

@@ -34,6 +34,8 @@
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+#[doc(hidden)]
+pub mod causes;
 pub mod challenge;
 mod compat;
 pub mod config;

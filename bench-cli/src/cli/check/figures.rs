@@ -42,8 +42,23 @@ impl Stored {
         (!self.has_history).then_some(self.metrics.validity)
     }
 
-    /// Warns of a run that was late, or made too few operations.
+    /// Prints the cause of a failure or of a missed limit, unless the timeline of a lost value has it.
+    fn explain(&self, challenge: Option<&Challenge>) {
+        let goal =
+            challenge.and_then(|challenge| challenge.name.parse::<Limits>().ok()).map(|limits| limits.goal());
+        let cause = self.record.as_ref().and_then(|record| goal.unwrap_or_default().cause_of_miss(record));
+        if let Some(cause) = cause.filter(|cause| !cause.habit.is_in_timeline()) {
+            errln!("{}", cause.text);
+        }
+    }
+
+    /// Warns of a run that had a batcher, was late, or made too few operations.
     fn warn(&self) {
+        if self.run.has_batcher() {
+            errln!(
+                "warning: this run had a batcher, so it is a forecast, and says nothing about the node's own messages"
+            );
+        }
         for warning in Warning::timing(&Series::group(self.record.as_slice())) {
             errln!("warning: {warning}");
         }
@@ -94,7 +109,10 @@ pub(super) fn report(stored: Option<&Stored>, challenge: Option<&'static Challen
     if let Some(figures) = stored.map(|stored| figures(&stored.metrics)).filter(|text| !text.is_empty()) {
         errln!("\n{figures}");
     }
-    stored.iter().for_each(|stored| stored.warn());
+    if let Some(stored) = stored {
+        stored.explain(challenge);
+        stored.warn();
+    }
     let Some(challenge) = challenge.filter(|_| status != BAD_ARGUMENTS_STATUS) else { return status };
     let name = challenge.name;
     match stored {

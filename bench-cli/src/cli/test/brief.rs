@@ -156,6 +156,7 @@ impl Printer {
         if report.verdict == Verdict::Interrupted {
             return print_interrupted(run);
         }
+        report.cause().iter().for_each(|cause| outln!("{}", text::as_paragraph(cause)));
         report.performance().iter().for_each(|text| outln!("{text}"));
         let explanation = text::explanation(report);
         let details = without_prefix(&explanation, &report.headline);

@@ -194,9 +194,18 @@ fn print_results(report: &RunReport, result: &TestResult) {
     }
     print_page(report);
     report.performance().iter().for_each(|text| outln!("\n{text}"));
+    report
+        .cause()
+        .into_iter()
+        .chain(report.other_causes())
+        .for_each(|cause| outln!("\n{}", as_paragraph(cause)));
     for paragraph in traffic(result).iter().chain(&report.warnings) {
         outln!("\n{paragraph}");
     }
+}
+
+pub(in crate::cli) fn as_paragraph(text: &str) -> String {
+    bench_test::output::wrap::message(text, bench_test::explain::width())
 }
 
 /// Draws the plots of a run whose files are kept. Returns a warning if that fails.

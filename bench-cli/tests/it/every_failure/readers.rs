@@ -131,7 +131,7 @@ impl Reading {
             recommended.insert(Configuration { timeout_ms, has_batcher: true, ..AS_IT_IS });
         }
         let has_batcher = self.text.contains("with a batcher");
-        for (timeout_ms, rest) in self.timeouts_after("tree4, every ") {
+        for (timeout_ms, rest) in self.timeouts_after("a tree, every ") {
             if rest.lines().next().is_some_and(|sentence| sentence.contains("within 3e")) {
                 recommended.insert(Configuration { timeout_ms, has_batcher, is_on_tree: true, ..AS_IT_IS });
             }

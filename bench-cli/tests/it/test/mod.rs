@@ -3,6 +3,7 @@
 mod attempts;
 #[cfg(simulated)]
 mod breaches;
+mod causes;
 mod containment;
 #[cfg(simulated)]
 mod explanations;

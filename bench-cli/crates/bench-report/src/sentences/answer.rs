@@ -8,9 +8,9 @@ use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::shell;
 
-use super::forecast;
 use super::no_answer::{no_answer, obstacle};
 use super::unfinished;
+use super::{cause, forecast};
 use bench_sweep::analysis::conclusions::{Objection, Rejection};
 use bench_sweep::analysis::passing::Judgement;
 use bench_sweep::analysis::plan::Abridged;
@@ -140,9 +140,17 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
             },
         };
         let mut lines = vec![Line::Prose(format!("{title}: {why}"))];
+        lines.extend(cause::of_miss(decision, conclusions).map(Line::Prose));
         lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
         return lines;
     };
+    let has_batcher = recommended.run().has_batcher();
+    if let Some(cause) = cause::stalls_clients(&recommended.best.runs).filter(|_| has_batcher) {
+        return vec![Line::Prose(format!(
+            "{title}: there is no forecast, since the batcher holds up the clients. {}",
+            cause.text
+        ))];
+    }
     let mut clauses = vec![choice(decision, recommended, conclusions)];
     clauses.extend(reservations(decision));
     let mut text = format!("{title}: {}", clauses.join("; "));
@@ -150,8 +158,11 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
     if !evidence.is_empty() {
         text = format!("{text}. {}.", evidence.join(". "));
     }
-    let mut lines = vec![Line::Prose(text)];
+    let mut lines = Vec::from_iter(cause::remaining_bug(recommended).map(Line::Prose));
+    lines.push(Line::Prose(text));
     lines.extend(recommended.patch.clone().map(Line::Patch));
+    lines.extend(forecast::with_acknowledgements(decision, &recommended.best).map(Line::Prose));
+    lines.extend(cause::of_written(recommended, &decision.limits().goal(), conclusions).map(Line::Prose));
     if recommended.is_as_written {
         lines.push(Line::Prose("    the source needs no change".to_owned()));
     }
@@ -222,6 +233,9 @@ fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>) ->
     } else {
         format!("But with partitions it fails ({}: {reason})", record.measured.status)
     };
+    let cause =
+        Goal::default().cause_of_miss(record).map(|cause| format!(". {}", cause.text.trim_end_matches('.')));
+    let what = what + &cause.unwrap_or_default();
     match command {
         Some(command) => vec![Line::Prose(format!("{what}. To see it:")), Line::Command(command.clone())],
         None => vec![Line::Prose(format!("{what}."))],

@@ -9,34 +9,21 @@ use bench_sweep::spec::RunSpec;
 use bench_test::options::usage::PROGRAM;
 
 use super::answer::{Line, failures_at, latencies, medians, values};
-use super::no_answer;
-
-/// Values that wait longer than this in nodes have met a timer, and not just a busy node.
-const MIN_TIMER_MS: u64 = 25;
+use super::{cause, no_answer};
 
 /// Returns the verdict on a node that is measured as it is, without the title of the limits.
 pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
     let goal = decision.limits().goal();
     if let Some(failed) = node.failure {
-        return format!("as it is written, the node fails: {}", failed.measured.reason.trim_end_matches('.'));
+        // The list of failures has the rest.
+        let reason = failed.measured.reason.split("; ").next().unwrap_or_default();
+        return format!("as it is written, the node fails: {}", reason.trim_end_matches('.'));
     }
     let figures = figures(node, &goal);
     match decision.remedy() {
-        _ if decision.is_storm() => format!(
-            "as it is written, the node sends more than flooding needs: {figures}. Forward a value only when the node \
-             first receives it, and send it again only if no answer comes"
-        ),
-        Some(_) if decision.is_too_short() => {
-            format!("as it is written, the node misses the limits: {figures}")
-        }
-        Some(_) if decision.needs_batching() => {
-            format!("as it is written, the node needs fewer messages: {figures}")
-        }
         Some(remedy) => {
-            format!(
-                "as it is written, the node misses the limits: {figures}{}",
-                no_answer::need(remedy, &goal)
-            )
+            let network = if decision.is_too_short() { String::new() } else { no_answer::network(remedy) };
+            format!("as it is written, the node misses {}: {figures}{network}", missed(node, &goal))
         }
         None if decision.is_met() => format!("as it is written, the node passes: {figures}"),
         None => format!("as it is written, the node {}: {figures}", no_answer::obstacle(decision, node)),
@@ -46,9 +33,25 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
 /// Returns the verdict on a node whose timer, as the probes have shown, is no batch timeout.
 pub(super) fn without_delay(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
     format!(
-        "as it is written, the node has {}. Its timer delays no value, and no value of it reaches the limits",
+        "as it is written, the node misses {}: {}. Its timer delays no value, and no value of it reaches the limits",
+        missed(node, &decision.limits().goal()),
         figures(node, &decision.limits().goal())
     )
+}
+
+/// Names the limits that `node` misses, and by how much, as in `the limit on msgs/op by 175 %`.
+fn missed(node: &Candidate<'_>, goal: &Goal) -> String {
+    let mut misses = Vec::new();
+    for metric in goal.missed_by(&node.runs) {
+        let load = node.median(metric).zip(goal.bound(metric)).map_or(0.0, |(value, limit)| value / limit);
+        let by = if load > 1.0 {
+            format!(" by {:.0} %", (100.0 * (load - 1.0)).ceil())
+        } else {
+            " in some runs".to_owned()
+        };
+        misses.push(format!("on {}{by}", metric.label));
+    }
+    format!("the limit {}", misses.join(" and ")).trim_end().to_owned()
 }
 
 fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
@@ -62,10 +65,12 @@ fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
 /// Says how to go on with a node that is measured as it is, unless a forecast has done so.
 pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
-    let has_failed = conclusions.runs().gaps.abridged == Some(Abridged::Fails);
-    let Some(node) = decision.as_it_is().or(decision.candidates().first().filter(|_| has_failed)) else {
-        return Vec::new();
-    };
+    let abridged = conclusions.runs().gaps.abridged;
+    let only = decision
+        .candidates()
+        .first()
+        .filter(|_| matches!(abridged, Some(Abridged::Fails | Abridged::NoBatchTimeout)));
+    let Some(node) = decision.as_it_is().or(only) else { return Vec::new() };
     if let Some(failed) = node.failure {
         let command = conclusions.runs().test_command(&failed.run);
         return command
@@ -73,24 +78,31 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
             .flat_map(|it| [Line::Prose("To see it:".to_owned()), Line::Command(it)])
             .collect();
     }
-    let mut lines = Vec::new();
-    if let Some(ms) =
-        decision.waited_ms().filter(|ms| *ms >= MIN_TIMER_MS && conclusions.runs().batcher_timeouts.is_some())
-    {
-        lines.push(Line::Prose(format!(
-            "No batch timeout was found, but values wait {ms} ms in nodes. If that is a timer, name it with --vary FILE:LINE:ms."
-        )));
+    if conclusions.with_batcher().is_some() {
+        return Vec::new();
+    }
+    if let Some(why) = cause::of_no_forecast(conclusions).filter(|_| !decision.is_met()) {
+        return vec![Line::Prose(why)];
     }
     let invitation = match (decision.needs_batching(), decision.is_met()) {
-        _ if conclusions.with_batcher().is_some() => return lines,
-        (true, _) => "To see what sending them in batches would give:",
+        _ if conclusions.runs().spec.is_none() => return Vec::new(),
+        (true, _) => "To pass, it needs fewer messages. To see what sending them in batches would give:",
         (false, true) => "To see what batching would save:",
-        (false, false) => return lines,
+        (false, false) => return Vec::new(),
     };
-    if conclusions.runs().spec.is_some() {
-        lines.extend([Line::Prose(invitation.to_owned()), Line::Repeat(vec!["--batcher".to_owned()])]);
-    }
-    lines
+    vec![Line::Prose(invitation.to_owned()), Line::Repeat(vec!["--batcher".to_owned()])]
+}
+
+/// Says what the usual design would need, in which each batch gets its own reply.
+pub(super) fn with_acknowledgements(decision: &Decision<'_>, best: &Candidate<'_>) -> Option<String> {
+    let doubled = 2.0
+        * best
+            .median(MetricDef::MSGS_PER_OP)
+            .filter(|_| best.run().has_batcher() && !decision.is_too_short())?;
+    let is_too_many =
+        decision.limits().goal().bound(MetricDef::MSGS_PER_OP).is_some_and(|limit| doubled >= limit);
+    let verdict = if is_too_many { ", which would miss the limit" } else { "" };
+    Some(format!("If you acknowledge each batch at once, expect about {doubled:.1} msgs/op{verdict}."))
 }
 
 /// Says what to build, for a recommendation that was measured with a batcher.
@@ -128,7 +140,7 @@ pub(super) fn on_tree(conclusions: &Conclusions<'_>) -> Vec<Line> {
 
 /// Words the last of the limits. Configurations with a single run were only steps on the way.
 fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
-    const NAME: &str = "Forecast with --topology tree4";
+    const NAME: &str = "Forecast for a tree";
     let (_, decision) = forecast.decisions().last()?;
     let failed: Vec<&RunRecord> =
         decision.candidates().iter().filter_map(|candidate| candidate.failure).collect();
@@ -145,7 +157,10 @@ fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
     let every = best.run().batch_timeout_ms().map(|ms| format!(", every {ms} ms")).unwrap_or_default();
     let verdict = if best.judgement.is_within_limits() { "within" } else { "outside" };
     let limits = decision.limits().goal().challenge.unwrap_or("the limits");
-    let sentence = format!("{}, {verdict} {limits}.", medians(&format!("{NAME}{every}"), &best.runs));
+    let sentence = format!(
+        "{}, {verdict} {limits}. To get that, build a tree with four children for each node, as --topology tree4 suggests.",
+        medians(&format!("{NAME}{every}"), &best.runs)
+    );
     Some([sentence].into_iter().chain(failures_at(&failed)).collect::<Vec<_>>().join(" "))
 }
 

@@ -3,7 +3,8 @@
 //! | module | what it says |
 //! |---|---|
 //! | [`answer`] | the value to use, and its evidence |
-//! | `no_answer` | why no value is recommended, and what must change |
+//! | `no_answer` | why no value is recommended |
+//! | `cause` | the habit of the node that its messages prove |
 //! | [`forecast`] | what a node without a timeout needs, and what a batcher or a tree would give |
 //! | [`findings`] | the answer again, with the verdict on each configuration |
 //! | [`next_steps`] | the commands that would tell more |
@@ -13,6 +14,7 @@
 
 pub mod answer;
 pub mod bytes;
+mod cause;
 pub(crate) mod differences;
 pub(crate) mod equation;
 pub mod failures;

@@ -1,8 +1,8 @@
-//! Why a sweep recommends nothing, and what must change in the node.
+//! Why a sweep recommends nothing.
 
 use bench_harness::plural::count;
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Obstacle, Remedy, Shortfall};
-use bench_sweep::analysis::{Goal, MetricDef};
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
 pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
@@ -29,7 +29,7 @@ pub(super) fn no_answer(decision: &Decision<'_>) -> String {
     [state].into_iter().chain(remedy).collect::<Vec<_>>().join("; ")
 }
 
-/// Says what the runs miss, and what must change.
+/// Says what the runs miss.
 fn remedy(remedy: &Remedy<'_>, decision: &Decision<'_>) -> String {
     let witness = &remedy.witness;
     let goal = &decision.limits().goal();
@@ -37,42 +37,35 @@ fn remedy(remedy: &Remedy<'_>, decision: &Decision<'_>) -> String {
         let spread = metric.spread(witness.runs.iter().copied())?;
         Some(match spread.median < goal.bound(metric)? {
             true => format!("{} up to {}", metric.label, metric.show(spread.max)),
-            false => format!("{} {}", metric.label, metric.show(spread.median)),
+            false => {
+                format!("{} {} (limit {})", metric.label, metric.show(spread.median), goal.bound(metric)?)
+            }
         })
     };
     let missed = goal.missed_by(&witness.runs);
     let figures = missed.iter().filter_map(|metric| figure(metric)).collect::<Vec<_>>().join(", ");
-    let need = if decision.is_too_short() { String::new() } else { need(remedy, goal) };
-    format!("{} has {figures}{need}", witness.assessed.configuration())
+    let network = if decision.is_too_short() { String::new() } else { network(remedy) };
+    format!("{} has {figures}{network}", witness.assessed.configuration())
 }
 
-/// Says what must change, as the end of a sentence with the figures and as further sentences.
-pub(super) fn need(
-    Remedy { shortfall, witness, route, needs_other_topology }: &Remedy<'_>,
-    goal: &Goal,
-) -> String {
-    let missed = goal.missed_by(&witness.runs);
-    let network = route.map(|route| {
-        format!(", with {} ms on the network for {}", route.network_ms, count(route.hops as usize, "hop"))
-    });
-    let less = if missed.contains(&MetricDef::MSGS_PER_OP) { "fewer messages" } else { "fewer bytes" };
-    let hops = match route.map(|route| route.hops) {
-        Some(..=1) => "a higher limit on latency",
-        Some(3..) => "fewer hops (2 if all values go through one node)",
-        _ => "fewer hops",
-    };
-    let need = match shortfall {
-        Shortfall::Cost => less.to_owned(),
-        Shortfall::Latency => format!("less waiting, or {hops}"),
-        Shortfall::Both => format!("{less}, or {hops}"),
-        Shortfall::Network => hops.to_owned(),
+/// Says how much of a missed latency is the network's, as the end of a sentence. If the runs would be too slow without any
+/// waiting, further sentences say what must change.
+pub(super) fn network(Remedy { shortfall, route, needs_other_topology, .. }: &Remedy<'_>) -> String {
+    let Some(route) = route else { return String::new() };
+    let figures =
+        format!(", with {} ms on the network for {}", route.network_ms, count(route.hops as usize, "hop"));
+    let need = match route.hops {
+        _ if *shortfall != Shortfall::Network => return figures,
+        ..=1 => "a higher limit on latency",
+        2 => "fewer hops",
+        3.. => "fewer hops (2 if all values go through one node)",
     };
     let topology = if *needs_other_topology {
         " It follows the suggested topology, but may choose its own."
     } else {
         ""
     };
-    format!("{}. It needs {need}.{topology}", network.unwrap_or_default())
+    format!("{figures}. It needs {need}.{topology}")
 }
 
 pub(super) fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> String {

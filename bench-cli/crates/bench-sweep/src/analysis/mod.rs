@@ -29,6 +29,7 @@
 pub mod advice;
 #[doc(hidden)]
 pub mod breakdown;
+mod cause;
 #[doc(hidden)]
 pub mod caveat;
 pub mod compare;

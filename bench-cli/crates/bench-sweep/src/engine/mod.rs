@@ -77,6 +77,11 @@ impl EngineResult {
         }
         self
     }
+
+    fn with_causes(mut self, causes: bench_test::causes::Causes) -> EngineResult {
+        Distribution::set_causes(&mut self.distribution, causes);
+        self
+    }
 }
 
 impl From<Outcome> for EngineResult {

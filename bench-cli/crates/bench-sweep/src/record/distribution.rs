@@ -6,11 +6,12 @@ use std::path::Path;
 use std::{fs, io};
 
 use anyhow::{Context as _, anyhow};
+use bench_test::causes::Causes;
 use bench_test::routes::Followed;
 
 use super::parameter_columns::ParameterColumns;
 use super::side_table::{self, SideRow, SideTable};
-use super::{Load, ROUTES_FILE, RunRecord, cell};
+use super::{CAUSES_FILE, Load, ROUTES_FILE, RunRecord, cell};
 use crate::spec::RunSpec;
 
 /// The name of the file in the folder of a sweep.
@@ -25,6 +26,7 @@ const PERCENTILES: usize = 101;
 pub struct Distribution {
     percentiles: Vec<u64>,
     routes: Option<Box<Followed>>,
+    causes: Causes,
     load: Load,
 }
 
@@ -37,7 +39,7 @@ impl Distribution {
     }
 
     fn new(percentiles: Vec<u64>) -> Distribution {
-        Distribution { percentiles, routes: None, load: Load::default() }
+        Distribution { percentiles, routes: None, causes: Causes::default(), load: Load::default() }
     }
 
     /// Returns the percentiles in milliseconds, indexed by percent. Empty if they are unknown.
@@ -57,6 +59,17 @@ impl Distribution {
 
     pub(super) fn load(&self) -> Load {
         self.load
+    }
+
+    pub(super) fn causes(&self) -> &Causes {
+        &self.causes
+    }
+
+    /// Stores `causes` in `slot`, which gets a distribution without percentiles if it needs one.
+    pub(crate) fn set_causes(slot: &mut Option<Distribution>, causes: Causes) {
+        if !causes.0.is_empty() {
+            slot.get_or_insert_with(|| Distribution::new(Vec::new())).causes = causes;
+        }
     }
 
     /// Returns the load in `slot`, which gets a distribution without percentiles if it has none.
@@ -104,12 +117,13 @@ impl SideRow for Distribution {
     }
 }
 
-/// A `latencies.csv` that is open for appending, with its `routes.csv`.
+/// A `latencies.csv` that is open for appending, with its `routes.csv` and `causes.csv`.
 #[derive(Debug)]
 pub struct LatencyFile {
     latencies: SideTable<Distribution>,
     /// `None` if the folder's `routes.csv` is somebody else's file.
     routes: Option<SideTable<Followed>>,
+    causes: Option<SideTable<Causes>>,
     warnings: Vec<String>,
 }
 
@@ -121,10 +135,12 @@ impl LatencyFile {
     /// On an I/O error, or if the file is not a table of latencies.
     pub fn open(folder: &Path, parameters: ParameterColumns, replace: bool) -> io::Result<LatencyFile> {
         let open = || {
-            let [latencies, routes] = [LATENCIES_FILE, ROUTES_FILE].map(|name| folder.join(name));
+            let [latencies, routes, causes] =
+                [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE].map(|name| folder.join(name));
             if replace {
                 let routes = side_table::foreign::<Followed>(&routes).is_none().then_some(routes);
-                for path in routes.into_iter().chain([latencies]).filter(|path| path.exists()) {
+                let causes = side_table::foreign::<Causes>(&causes).is_none().then_some(causes);
+                for path in routes.into_iter().chain(causes).chain([latencies]).filter(|path| path.exists()) {
                     fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
                 }
             }
@@ -133,8 +149,9 @@ impl LatencyFile {
                 return Err(anyhow!(warnings.concat()));
             };
             latencies.create()?;
-            let routes = SideTable::open(folder, parameters, &mut warnings)?;
-            Ok(LatencyFile { latencies, routes, warnings })
+            let routes = SideTable::open(folder, parameters.clone(), &mut warnings)?;
+            let causes = SideTable::open(folder, parameters, &mut warnings)?;
+            Ok(LatencyFile { latencies, routes, causes, warnings })
         };
         open().map_err(io_error)
     }
@@ -147,12 +164,14 @@ impl LatencyFile {
     /// Appends the distributions of the records that have one, in a single write to each file.
     pub fn append(&mut self, records: &[RunRecord]) -> io::Result<()> {
         self.latencies.append(records).map_err(io_error)?;
+        self.causes.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)?;
         self.routes.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)
     }
 
     /// Replaces the rows that `records` have atomically, and keeps all others.
     pub(crate) fn rewrite(&mut self, records: &[RunRecord]) -> anyhow::Result<()> {
         self.latencies.rewrite(records)?;
+        self.causes.as_mut().map_or(Ok(()), |table| table.rewrite(records))?;
         self.routes.as_mut().map_or(Ok(()), |table| table.rewrite(records))
     }
 }
@@ -177,6 +196,9 @@ pub(crate) fn read_for(folder: &Path, records: &[RunRecord]) -> (HashMap<RunSpec
     for (run, routes) in routes.rows {
         distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).routes =
             Some(Box::new(routes));
+    }
+    for (run, causes) in side_table::read::<Causes>(folder, records).rows {
+        distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).causes = causes;
     }
     (distributions, latencies.unread + routes.unread)
 }

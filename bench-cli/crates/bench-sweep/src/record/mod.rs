@@ -7,6 +7,7 @@
 
 #[doc(hidden)]
 pub mod attempts;
+mod causes;
 mod cell;
 pub mod columns;
 pub mod csv_file;
@@ -36,6 +37,7 @@ use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
 use bench_harness::settings::Settings;
+use bench_test::causes::Causes;
 use bench_test::judge::{Answer, Cause, Evidence, Finding, Findings, Policy, judge};
 use bench_test::options::engine::ClockKind;
 use bench_test::options::engine::EngineKind;
@@ -48,6 +50,8 @@ pub(crate) use self::missing::MaybeMissing;
 use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
 pub use bench_harness::checker::Validity;
+#[doc(hidden)]
+pub use causes::CAUSES_FILE;
 pub use distribution::Distribution;
 pub use results::Metrics;
 #[doc(hidden)]
@@ -206,6 +210,13 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn stable_distribution(&self) -> Option<&Distribution> {
         self.measured.distribution.as_ref().filter(|distribution| !distribution.percentiles().is_empty())
+    }
+
+    /// Returns the habits that the run's messages prove.
+    #[doc(hidden)]
+    pub fn causes(&self) -> &Causes {
+        static NONE: Causes = Causes(Vec::new());
+        self.measured.distribution.as_ref().map_or(&NONE, Distribution::causes)
     }
 
     /// Returns whether values were missing at the end of the run.

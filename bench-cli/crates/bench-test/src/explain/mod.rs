@@ -15,7 +15,7 @@ pub(crate) mod performer;
 mod picture;
 pub mod retries;
 pub(crate) mod silence;
-mod spread;
+pub(crate) mod spread;
 mod stale_read;
 
 use std::fmt::Write as _;

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use super::durations::{DefaultUnit, parse_duration};
 use super::template::EnvTemplate;
 use bench_harness::settings::NodeCommand;
 
@@ -42,6 +43,31 @@ pub fn command(node: &NodeCommand, bin: &Path) -> io::Result<Option<NodeCommand>
     args.push(bin.display().to_string());
     args.extend(node.args.iter().cloned());
     Ok(Some(NodeCommand { bin: std::env::current_exe()?, args, env: node.env.clone() }))
+}
+
+/// Returns the timeout, the node's program and its arguments, if `args` are those of a batcher.
+pub(crate) fn parse_command(args: &[String]) -> Option<(Duration, &str, &[String])> {
+    let mut rest = if args.first()? == "node" { &args[1..] } else { args };
+    let mut timeout = node::Config::default().batch_timeout;
+    let mut is_batcher = false;
+    while let Some((word, later)) = rest.split_first() {
+        rest = later;
+        match word.split_once('=').map_or((word.as_str(), None), |(flag, value)| (flag, Some(value))) {
+            ("--batcher", _) => is_batcher = true,
+            ("--batch-timeout", value) => {
+                let value = value.or_else(|| rest.split_off_first().map(String::as_str))?;
+                timeout = parse_duration(value, DefaultUnit::Milliseconds).ok()?;
+            }
+            ("--", _) => {}
+            _ => return is_batcher.then_some((timeout, word, rest)),
+        }
+    }
+    None
+}
+
+/// Returns the variable that marks a run whose batcher has `timeout`.
+pub fn variable(timeout: Duration) -> (String, String) {
+    (BATCHER_VARIABLE.to_owned(), timeout.as_millis().to_string())
 }
 
 /// Returns how many messages of a node `body` stands for.

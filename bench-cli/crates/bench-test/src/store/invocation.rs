@@ -2,14 +2,16 @@
 
 use std::fs::File;
 use std::io::Read as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::time::Duration;
 
 use bench_harness::edn;
 use bench_harness::settings::{InvalidSetting, Settings, WorkloadKind};
 
 use super::{maelstrom_log, node_logs, recorded, settings};
 use crate::challenge::maelstrom_defaults;
+use crate::options::batcher;
 use crate::options::engine::EngineKind;
 use crate::options::setting_table::SettingDef;
 
@@ -71,6 +73,16 @@ impl Invocation {
     /// Returns the engine, if it was one of ours.
     pub fn engine(&self) -> Option<EngineKind> {
         self.engine
+    }
+
+    /// Returns the node's program, its arguments, and the timeout of a batcher if one has run it.
+    #[doc(hidden)]
+    pub fn node(&self) -> (Option<PathBuf>, Vec<String>, Option<Duration>) {
+        let args = self.node_args();
+        match batcher::parse_command(&args) {
+            Some((timeout, bin, args)) => (Some(bin.into()), args.to_vec(), Some(timeout)),
+            None => (self.flag("bin"), args, self.flag(settings::BATCHER_KEY).map(Duration::from_millis)),
+        }
     }
 
     /// Returns the node's arguments: the words that are not a flag or its value, and all after `--`.

@@ -1,8 +1,10 @@
 //! The messages and latencies of a valid run of `broadcast`, in words.
 
+use bench_harness::checker::Validity;
 use bench_harness::settings::Settings;
 
-use crate::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits};
+use crate::causes::Miss;
+use crate::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits, RunLimits};
 use crate::routes::{self, Followed, Routes};
 use crate::runner::Measurements;
 
@@ -38,5 +40,19 @@ pub(super) fn describe(
         String::new()
     } else {
         figures
+    }
+}
+
+pub(super) fn miss(limits: RunLimits, measured: &Measurements, validity: Validity) -> Miss {
+    let latencies = measured.stable_latencies.into_iter();
+    let mut latencies = latencies.flat_map(|ms| [(ms.median, limits.median), (ms.max, limits.max)]);
+    Miss {
+        has_failed: validity == Validity::Invalid,
+        load_of_messages: measured
+            .msgs_per_op()
+            .zip(limits.msgs_per_op)
+            .map_or(0.0, |(sent, limit)| sent / limit),
+        is_too_slow: latencies
+            .any(|(ms, limit)| limit.is_some_and(|limit| u128::from(ms) >= limit.as_millis())),
     }
 }

@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::anchor::Anchor;
 use super::idle_entries;
 use super::{TestCase, Verdict, injections, performance, problems};
+use crate::causes::{CAUSES_FILE, Causes, Explanation, Miss};
 use crate::challenge::ChallengeVerdict;
 use crate::error::RunError;
 use crate::judge::{Cause, Finding, Judgement, judge};
@@ -68,6 +69,8 @@ pub struct RunReport {
     /// The messages and latencies of a valid broadcast, and its routes if it misses a limit. May be empty.
     performance: String,
     routes: Option<Followed>,
+    causes: Causes,
+    miss: Miss,
     /// The file with the run's plan, if it followed one.
     plan_file: Option<PathBuf>,
     anchors: Vec<Anchor>,
@@ -123,6 +126,8 @@ impl RunReport {
             injections: String::new(),
             performance: String::new(),
             routes: None,
+            causes: Causes::default(),
+            miss: Miss::default(),
             plan_file: None,
             anchors: Anchor::of_stalls(
                 run.injections.stalls.iter().map(|(_, stall)| stall),
@@ -175,6 +180,34 @@ impl RunReport {
                 performance::describe(settings, self.challenge.as_ref(), &run.measurements, &routes);
             self.routes = Some(routes);
         }
+        let routes = self.routes.iter().flatten().next();
+        self.causes = Causes::find(&result.history, &result.journal, routes, &result.stories);
+        let of_challenge = self.case.challenge.and_then(|(challenge, _)| challenge.limits);
+        let limits = self.case.limits.and(of_challenge.map(Into::into).unwrap_or_default());
+        self.miss = performance::miss(limits, &run.measurements, result.validity);
+    }
+
+    /// Returns the one cause of a failure or of a missed limit, unless the explanation has it already.
+    #[doc(hidden)]
+    pub fn cause(&self) -> Option<&str> {
+        let has_failed = self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
+        let lead =
+            self.causes.lead(Miss { has_failed, ..self.miss }).filter(|_| self.verdict.blames_node())?;
+        (!self.is_explained(lead)).then_some(&lead.text)
+    }
+
+    /// Returns the habits that the messages prove beside that cause.
+    #[doc(hidden)]
+    pub fn other_causes(&self) -> impl Iterator<Item = &str> {
+        let others = self.causes.0.iter().filter(|other| !self.is_explained(other));
+        others.map(|other| other.text.as_str()).filter(|text| Some(*text) != self.cause())
+    }
+
+    fn is_explained(&self, cause: &Explanation) -> bool {
+        use crate::causes::Habit::{RepeatsBehindBatcher, RepeatsEarly};
+        let is_warned_of = matches!(cause.habit, RepeatsEarly | RepeatsBehindBatcher)
+            && self.explanation.contains("such repeats");
+        is_warned_of || cause.habit.is_in_timeline()
     }
 
     fn describe_injections(&mut self, run: &ExecutedRun) {
@@ -206,6 +239,9 @@ impl RunReport {
         self.plan_file = self.plan_text().and_then(|text| self.write_file(PLAN_FILE, &text));
         if let Some(routes) = &self.routes {
             self.write_file(ROUTES_FILE, &format!("{}\n", serde_json::json!(routes)));
+        }
+        if !self.causes.0.is_empty() {
+            self.write_file(CAUSES_FILE, &format!("{}\n", serde_json::json!(self.causes)));
         }
         let findings = self.judgement.findings();
         if let Some(Err(error)) = (*findings != run.evidence.weighed()).then(|| findings.write(&directory)) {
@@ -262,10 +298,12 @@ impl RunReport {
 
     fn write_page(&mut self, run: &ExecutedRun) {
         let Ok(result) = &run.result else { return };
+        let mut preface = vec![self.injections.as_str(), &self.performance];
+        preface.extend(self.cause().into_iter().chain(self.other_causes()));
         let written = problems::write_page(
             &self.sentence(),
             &self.command(PROGRAM),
-            &[self.injections.as_str(), &self.performance].join("\n\n"),
+            &preface.join("\n\n"),
             Highlights {
                 stalls: &run.injections.stalls,
                 slowest: self.routes.iter().flatten().map(|routes| routes.slowest.value).next(),

@@ -33,7 +33,7 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
     // Beside a forecast, the answer has the figures of the node itself.
     let shown = conclusions.with_lines();
     if shown.runs().design.batcher {
-        text = wrapped("No batch timeout was found. With a batcher in front of the node:", width);
+        text = wrapped("Forecast, with a batcher in front of the node:", width);
     }
     text += &table(shown, width.min(WIDEST));
     text.extend(fits(shown).iter().chain(&warnings(shown)).map(|line| wrapped(line, width)));

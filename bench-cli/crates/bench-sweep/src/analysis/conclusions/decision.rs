@@ -163,11 +163,6 @@ impl<'a> Decision<'a> {
         })
     }
 
-    /// Returns how long a typical value waits in nodes, in the first run.
-    pub fn waited_ms(&self) -> Option<u64> {
-        Some(remedy::routes(self.candidates.first()?.runs[0])?.median.waited_ms)
-    }
-
     /// Returns whether the runs are shorter than those of the challenge, so that they justify no change of design.
     pub fn is_too_short(&self) -> bool {
         self.candidates.iter().any(|candidate| self.limits().is_too_short(&candidate.run().settings))

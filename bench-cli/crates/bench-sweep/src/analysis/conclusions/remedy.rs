@@ -38,19 +38,22 @@ impl<'a> Remedy<'a> {
         let correct: Vec<&Candidate<'a>> =
             series.iter().filter(|candidate| candidate.runs.iter().all(|run| run.is_ok())).collect();
         let shortest = *correct.first()?;
+        // Lateness can explain a latency, but never too many messages.
+        let is_late = shortest.runs.iter().any(|run| run.is_late());
         if correct.iter().any(|candidate| goal.missed_by(&candidate.runs).is_empty())
-            || shortest.runs.iter().any(|run| run.is_late())
+            || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
         {
             return None;
         }
         let follows_topology =
             correct.iter().flat_map(|candidate| &candidate.runs).all(|run| follows_topology(run));
         let has_no_timeout = shortest.run().batch_timeout.is_none();
-        let missed_on_network = if follows_topology || has_no_timeout || has_fixed_routes(&correct) {
-            missed_without_waiting(shortest, goal)
-        } else {
-            None
-        };
+        let missed_on_network =
+            if !is_late && (follows_topology || has_no_timeout || has_fixed_routes(&correct)) {
+                missed_without_waiting(shortest, goal)
+            } else {
+                None
+            };
         let longest_in_time =
             correct.iter().rfind(|candidate| !candidate.runs.iter().any(|run| is_slow(run, goal)));
         let (shortfall, witness) = match (missed_on_network, slow_and_costly(&correct, goal), longest_in_time)
@@ -83,7 +86,7 @@ impl<'a> Remedy<'a> {
 }
 
 fn is_slow(run: &RunRecord, goal: &Goal) -> bool {
-    goal.missed_by(&[run]).iter().any(|metric| metric.is_latency())
+    !run.is_late() && goal.missed_by(&[run]).iter().any(|metric| metric.is_latency())
 }
 
 fn is_costly(run: &RunRecord, goal: &Goal) -> bool {

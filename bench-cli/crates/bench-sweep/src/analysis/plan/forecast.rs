@@ -1,6 +1,7 @@
 //! The runs of other designs: the node behind a batcher, and on the topology `tree4`.
 
 use bench_harness::settings::Topology;
+use bench_test::causes::Habit;
 use bench_test::runner::message_storm;
 
 use super::line::{Aim, Line, Sample, rounded};
@@ -40,7 +41,7 @@ impl<'a> Planner<'a> {
             }
             self.searched.push(Design::BATCHER);
             // Without an answer, the line shows why there is none.
-            if !is_confirmed {
+            if !is_confirmed && !self.is_forecast_futile() {
                 self.measure_forecast(&self.line_spec(&spec)?)?;
             }
         } else {
@@ -51,7 +52,11 @@ impl<'a> Planner<'a> {
     }
 
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
-        let Some(mut spec) = self.question.batched.clone() else { return Ok(None) };
+        let Some(mut spec) =
+            self.question.batched.clone().filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
+        else {
+            return Ok(None);
+        };
         if !self.has_timeouts() {
             return Ok(self.lacks_batching().then_some(spec));
         }
@@ -64,6 +69,30 @@ impl<'a> Planner<'a> {
         };
         spec.grid.give(TIMER, &timer)?;
         Ok(Some(spec))
+    }
+
+    /// Returns whether the node answers its clients only after its peers. Behind a batcher, they would hardly get an answer.
+    fn makes_clients_wait(&self) -> bool {
+        let first = self.look.map(|look| look.record).or(self.sweep.grid().first());
+        first.is_some_and(|record| record.causes().of(Habit::ClientWaits).is_some())
+            && self.sweep.of_design(Design::BATCHER).is_none()
+    }
+
+    /// Returns whether a forecast without an answer has shown why: its fresh runs fail, or the node swamps its batcher.
+    fn is_forecast_futile(&self) -> bool {
+        let Some(forecast) = self.sweep.of_design(Design::BATCHER).filter(|runs| runs.grid().is_empty())
+        else {
+            return false;
+        };
+        let mut fresh = forecast.checks.iter().flat_map(|check| &check.runs).peekable();
+        let mut samples = forecast
+            .attempts()
+            .into_iter()
+            .map(|attempt| Sample { record: attempt.record, length: attempt.length });
+        match fresh.peek() {
+            Some(_) => fresh.all(|record| !record.is_ok()),
+            None => samples.any(|sample| sample.is_swamped()),
+        }
     }
 
     /// Returns whether a node without a timeout misses no limit but that on messages.
@@ -93,7 +122,9 @@ impl<'a> Planner<'a> {
     /// Measures the forecast at the timeouts of its line, after its answer is known.
     pub(super) fn forecast_line(&self) -> Result<(), Halt> {
         match &self.batched {
-            Some(spec) if !self.question.freedom.skips_rest => self.measure_forecast(&self.line_spec(spec)?),
+            Some(spec) if !self.question.freedom.skips_rest && !self.is_forecast_futile() => {
+                self.measure_forecast(&self.line_spec(spec)?)
+            }
             _ => Ok(()),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bench_test::causes::Habit;
 use bench_test::options::engine::EngineKind;
 
 use crate::analysis::MetricDef;
@@ -69,6 +70,8 @@ pub(super) struct Line {
     pub unfinished_ms: Option<f64>,
     /// The timeouts at which the node has failed.
     pub failed_ms: Vec<f64>,
+    /// The shortest timeout at which the node has swamped its batcher. A run of full length would take minutes there.
+    swamped_ms: Option<f64>,
 }
 
 impl Aim {
@@ -86,6 +89,16 @@ impl Sample<'_> {
         let mut bounds = limits.goal().bounds.into_iter();
         self.record.is_ok()
             && bounds.all(|(metric, limit)| self.value(metric).is_some_and(|value| value < limit))
+    }
+
+    /// Returns whether the node repeats so many requests behind its batcher that even a short run is slow.
+    pub(super) fn is_swamped(&self) -> bool {
+        let is_slow = |length: Length| {
+            self.record.measured.duration > (length.operations + length.recovery).mul_f64(1.5)
+        };
+        self.record.is_simulated()
+            && self.length.is_some_and(is_slow)
+            && self.record.causes().of(Habit::RepeatsBehindBatcher).is_some()
     }
 
     /// Estimates what a run of full length would have measured.
@@ -108,9 +121,13 @@ impl Sample<'_> {
 impl Line {
     pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
         let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
-        let mut line = Line { points: Vec::new(), unfinished_ms: None, failed_ms: Vec::new() };
+        let mut line =
+            Line { points: Vec::new(), unfinished_ms: None, failed_ms: Vec::new(), swamped_ms: None };
         for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
+            if sample.is_swamped() {
+                line.swamped_ms = Some(line.swamped_ms.unwrap_or(f64::INFINITY).min(ms as f64));
+            }
             if sample.record.is_ok() {
                 by_timeout.entry(ms).or_default().push(sample);
             } else if sample.length.is_some() && sample.record.has_lost_values() {
@@ -158,6 +175,9 @@ impl Line {
         let Some(fastest) = self.points.iter().min_by(|a, b| a.latency.total_cmp(&b.latency)) else {
             return Aim::TooSlow;
         };
+        if self.swamped_ms.is_some_and(|ms| ms <= self.points[0].ms) {
+            return Aim::TooSlow;
+        }
         let possible = |load: f64| {
             let longest = self.longest_possible(fastest, load).min(longest_ms as f64);
             let timeouts = round_timeouts()
@@ -186,7 +206,11 @@ impl Line {
             self.points.iter().filter(|point| point.ms >= fastest.ms && point.latency > load.max(1.0));
         let below_slow = too_slow.map(|point| point.ms * load / point.latency);
         let below_unfinished = self.unfinished_ms.map(|ms| ms / MIN_BASE);
-        below_slow.chain(below_unfinished).chain(self.below_failures()).fold(reach, f64::min)
+        below_slow
+            .chain(below_unfinished)
+            .chain(self.swamped_ms.map(|ms| ms / MIN_BASE))
+            .chain(self.below_failures())
+            .fold(reach, f64::min)
     }
 
     /// Returns the timeout halfway to the failures, if the node fails at several beyond all that were correct.

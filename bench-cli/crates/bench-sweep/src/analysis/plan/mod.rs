@@ -185,16 +185,18 @@ impl Question {
         let spec = attempts.spec.clone()?;
         let has_defaults = spec.has_default_timeouts()
             || attempts.batcher_timeouts.as_ref().is_some_and(|list| list.0 == DEFAULT_BATCH_TIMEOUTS);
+        let batched = match &attempts.batcher_timeouts {
+            Some(timeouts) => spec.behind_batcher(timeouts).ok(),
+            // Only the source can tell how a timer gets its value in a forecast, until that has begun.
+            None => attempts.of_design(Design::BATCHER).and_then(|forecast| forecast.spec.clone()),
+        };
         Some(Question {
             is_listed: attempts.gaps.grid.is_some(),
             limits: limits.to_vec(),
             written: attempts.written.clone(),
             freedom: attempts.freedom.unwrap_or(Freedom { of_timeouts: has_defaults, ..Freedom::default() }),
             can_search: attempts.tuned.is_none() && (attempts.patch_base.is_some() || spec.has_batcher()),
-            batched: attempts
-                .batcher_timeouts
-                .as_ref()
-                .and_then(|timeouts| spec.behind_batcher(timeouts).ok()),
+            batched,
             ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
             spec,
         })

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_test::options::engine::EngineKind;
+
 use super::line::{Aim, Line, Sample, rounded};
 use super::short_runs::{ShortRun, saves_time};
 use super::wave::at_timeouts;
@@ -18,6 +20,8 @@ pub(super) const FRESH_RUNS: u32 = 4;
 /// Without room below the limits, a prediction interval decides, and needs more runs.
 const MAX_FRESH_RUNS: u32 = 12;
 const MAX_CHECKS: usize = 5;
+/// A node that has failed so many checks has a bug, which no timeout mends.
+const MAX_FAILED_CHECKS: usize = 2;
 const MAX_PROBE_WAVES: usize = 3;
 
 /// The share of the messages that another check must be expected to save.
@@ -37,6 +41,8 @@ pub(super) struct Search<'a> {
     pub written_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,
+    /// The number of messages at which a probe is cut short.
+    pub max_messages: Option<u64>,
 }
 
 /// How a search has ended.
@@ -55,7 +61,7 @@ impl<'a> Search<'a> {
         limits: Limits,
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
-        Ok(Search { sweep, design, spec, run, limits, written_ms: None, range_ms: None })
+        Ok(Search { sweep, design, spec, run, limits, written_ms: None, range_ms: None, max_messages: None })
     }
 
     fn has(&self, run: &RunSpec) -> bool {
@@ -105,6 +111,14 @@ impl<'a> Search<'a> {
                 self.limits.timeout_bound_ms().map_or(f64::INFINITY, |bound| center.max(bound as f64));
             let mut timeouts = vec![rounded(center / spread), rounded((center * spread).min(longest))];
             timeouts.dedup();
+            // The longer probe of a node that swamps its batcher would take minutes, so the shorter one comes first.
+            if self.design == Design::BATCHER && self.run.engine == EngineKind::Simulated && known.is_empty()
+            {
+                let first = self.probes_at(&timeouts[..1])?;
+                if first.iter().any(Sample::is_swamped) {
+                    return Ok(first);
+                }
+            }
             known.extend(self.probes_at(&timeouts)?);
             let line = Line::new(&known, &self.limits);
             next = match (self.aim(&line).timeout_ms(), line.unfinished_ms) {
@@ -137,7 +151,8 @@ impl<'a> Search<'a> {
         }
         let timeouts: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
         let note = format!("search: try {} ms in short runs{}", timeouts.join(" and "), self.design.suffix());
-        Err(Halt::Run(Wave::new(note, Batch::like(self.design, Purpose::Probe, &self.spec, missing)?)))
+        let batch = Batch::like(self.design, Purpose::Probe, &self.spec, missing)?;
+        Err(Halt::Run(Wave::new(note, Batch { max_messages: self.max_messages, ..batch })))
     }
 
     /// Lists the checks on this line within these limits, oldest first.
@@ -172,7 +187,11 @@ impl<'a> Search<'a> {
             .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        match self.next_to_check(aim, &line, &known, best) {
+        let failed_checks = checks
+            .iter()
+            .filter(|check| in_order(&check.runs).first().is_some_and(|run| run.is_result() && !run.is_ok()));
+        let may_go_on = failed_checks.count() < MAX_FAILED_CHECKS;
+        match self.next_to_check(aim, &line, &known, best).filter(|_| may_go_on) {
             Some(ms) if checks.len() < MAX_CHECKS && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))
             }

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use bench_test::causes::Habit;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::value::Value;
@@ -21,6 +22,9 @@ use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 const CLEAR_MISS: f64 = 1.25;
 /// The same for a look, which reads messages a fifth too high.
 const CLEAR_MISS_OF_LOOK: f64 = 1.5;
+
+/// A node that exceeds the limit on messages by this factor makes each further run slow, and none would pass.
+const FAR_OFF: f64 = 10.0;
 
 /// One walk through the steps.
 pub(super) struct Planner<'a> {
@@ -140,12 +144,17 @@ impl<'a> Planner<'a> {
         if self.abridged.is_some() {
             return Ok(());
         }
+        if self.has_hopeless_bug() {
+            self.abridged = Some(Abridged::ClearMiss);
+            return Ok(());
+        }
         if !self.has_timeouts() {
             return self.measure_without_timeout();
         }
         for &limits in &self.question.limits {
             let search = Search {
                 written_ms: self.written_ms(),
+                max_messages: self.max_messages(),
                 ..Search::new(self.sweep, Design::OWN, spec.clone(), limits)?
             };
             let found = self.search_from_probes(&search, self.look)?;
@@ -154,6 +163,10 @@ impl<'a> Planner<'a> {
         self.searched.push(Design::OWN);
         let is_hopeless =
             |found: &Found| matches!(found.aim, Aim::TooCostly(_)) && found.line.delays_nothing();
+        let is_far_off = |found: &Found| {
+            matches!(found.aim, Aim::TooCostly(_))
+                && found.line.points.iter().all(|point| point.cost >= FAR_OFF)
+        };
         if self.found.iter().any(|found| found.line.points.is_empty()) {
             self.examine_failure()?;
         } else if self.question.freedom.of_runs
@@ -161,11 +174,29 @@ impl<'a> Planner<'a> {
             && self.found.iter().all(is_hopeless)
         {
             self.abridged = Some(Abridged::NoBatchTimeout);
+        } else if self.question.freedom.of_runs && !self.found.is_empty() && self.found.iter().all(is_far_off)
+        {
+            self.abridged = Some(Abridged::ClearMiss);
         }
         if self.abridged.is_none() && self.question.freedom.skips_rest {
             self.abridged = Some(Abridged::OnRequest);
         }
         Ok(())
+    }
+
+    /// Returns whether the look has far too many messages because of a bug that its timer cannot mend.
+    pub(super) fn has_hopeless_bug(&self) -> bool {
+        let is_lasting =
+            |habit: Habit| habit.is_bug() && !(habit == Habit::RepeatsEarly && self.has_timeouts());
+        let Some(look) = self.look.filter(|_| self.question.freedom.of_runs) else { return false };
+        let is_far_off = |limits: &Limits| {
+            look.record
+                .msgs_per_op()
+                .zip(limits.msgs_per_op)
+                .is_some_and(|(sent, limit)| sent >= FAR_OFF * limit)
+        };
+        self.question.limits.iter().all(is_far_off)
+            && look.record.causes().0.iter().any(|cause| is_lasting(cause.habit))
     }
 
     /// Returns a short run of the node as it is written, or its first row where that costs little more.
@@ -186,7 +217,7 @@ impl<'a> Planner<'a> {
         } else {
             Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])?
         };
-        batch.max_messages = self.max_messages().filter(|_| !self.has_timeouts());
+        batch.max_messages = self.max_messages().filter(|_| batch.is_short() || !self.has_timeouts());
         Err(Halt::Run(Wave::new(NOTE, batch)))
     }
 

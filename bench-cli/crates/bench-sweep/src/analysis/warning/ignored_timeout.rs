@@ -30,7 +30,9 @@ impl Warning {
     pub fn flat(series: &Series<'_>) -> Option<Warning> {
         is_flat(series).then(|| {
             let advice = if series.records.iter().any(|record| record.run.has_batcher()) {
-                ": values do not travel in messages between nodes".to_owned()
+                let why = ": the messages were not batched. The batcher holds only strict JSON between two nodes; a stray comma is \
+                           enough to pass it";
+                if messages_vary(series) { "" } else { why }.to_owned()
             } else if messages_vary(series) {
                 ", although msgs/op does: the node forwards values without waiting for its timer".to_owned()
             } else if series.records.iter().any(|record| record.run.source_flags().is_some()) {

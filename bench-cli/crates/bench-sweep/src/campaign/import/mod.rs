@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use bench_harness::history;
 use bench_harness::settings::WorkloadKind;
+use bench_test::options::batcher;
 use bench_test::options::engine::EngineKind;
 use bench_test::store::invocation::Invocation;
 use bench_test::{listing, text};
@@ -92,7 +93,8 @@ impl StoredRun {
     /// Reads the engine, the node and the settings, as far as the run recorded them.
     pub fn spec(&self) -> anyhow::Result<RunSpec> {
         let invocation = self.folder().map(Invocation::read).unwrap_or_default();
-        let node = Node::Program(invocation.flag("bin").unwrap_or_else(|| "node".into()));
+        let (bin, args, batcher_timeout) = invocation.node();
+        let node = Node::Program(bin.unwrap_or_else(|| "node".into()));
         let settings = invocation.settings();
         let Some(settings) =
             settings.with_context(|| format!("cannot read the settings of {}", self.path.display()))?
@@ -104,7 +106,8 @@ impl StoredRun {
         let engine = invocation.engine().unwrap_or(EngineKind::Maelstrom);
         Ok(RunSpec {
             settings,
-            args: invocation.node_args(),
+            args,
+            env: batcher_timeout.map(batcher::variable).into_iter().collect(),
             seed: invocation.flag("seed"),
             ..RunSpec::of(engine, node)
         })
@@ -175,13 +178,14 @@ pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
 
 /// Gives each record its batch timeout and its series, which is `label` or else its design. Runs that agree in
 /// both, and in their settings, become repetitions.
-pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Duration], label: Option<&str>) {
+pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Option<Duration>], label: Option<&str>) {
     for (record, timeout) in records.iter_mut().zip(timeouts) {
-        record.run.batch_timeout = Some(*timeout);
+        record.run.batch_timeout = *timeout;
     }
     let designs = arguments::designs(&records.iter().map(|record| &record.run).collect::<Vec<_>>());
     for (record, design) in records.iter_mut().zip(designs) {
-        record.run.label = Some(label.map_or(design, str::to_owned)).filter(|name| *name != record.series());
+        let own = record.series().replace(batcher::WITH_A_BATCHER, "");
+        record.run.label = Some(label.map_or(design, str::to_owned)).filter(|name| *name != own);
     }
     number_repetitions(records);
 }
@@ -190,7 +194,7 @@ pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Duration], label: Opt
 pub fn write(folder: &Path, records: &[RunRecord]) -> anyhow::Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     let (mut csv, _) = CsvFile::open(&folder.join(CSV_FILE), ParameterColumns::default(), false, false)?;
-    if records.iter().any(|record| record.stable_distribution().is_some()) {
+    if records.iter().any(|record| record.stable_distribution().is_some() || !record.causes().0.is_empty()) {
         LatencyFile::open(folder, ParameterColumns::default(), false)?.append(records)?;
     }
     csv.rewrite(records)

@@ -19,7 +19,7 @@ use crate::campaign::answer;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
-use crate::record::{ROUTES_FILE, RunRecord, csv_file, distribution};
+use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, csv_file, distribution};
 use crate::spec::SweepSpec;
 use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
@@ -185,7 +185,7 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 }
 
 fn is_named_like_ours(file: &Path) -> bool {
-    const NAMES: [&str; 12] = [
+    const NAMES: [&str; 13] = [
         CSV_FILE,
         ATTEMPTS_FILE,
         SPEC_FILE,
@@ -196,6 +196,7 @@ fn is_named_like_ours(file: &Path) -> bool {
         IGNORE_FILE,
         distribution::LATENCIES_FILE,
         ROUTES_FILE,
+        CAUSES_FILE,
         RUNS_FOLDER,
         COPY_FOLDER,
     ];

@@ -96,6 +96,7 @@ impl RunFiles {
     pub(super) fn stored_figures(&self) -> MessageFigures {
         MessageFigures {
             routes: routes::read(&self.store),
+            causes: bench_test::causes::Causes::read(&self.store),
             timer_p99: self.timer_p99(),
             traffic: self.traffic(),
         }

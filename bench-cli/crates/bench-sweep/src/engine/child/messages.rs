@@ -7,6 +7,7 @@ use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::verdict;
+use bench_test::causes::Causes;
 use bench_test::judge::Findings;
 use bench_test::routes::{self, Followed};
 use bench_test::runner::Lateness;
@@ -16,6 +17,7 @@ use bench_test::store::net_journal;
 #[derive(Default)]
 pub(super) struct MessageFigures {
     pub(super) routes: Option<Followed>,
+    pub(super) causes: Causes,
     pub(super) timer_p99: Option<Duration>,
     pub(super) traffic: Option<Traffic>,
 }
@@ -52,7 +54,16 @@ impl Recording {
         let lateness =
             journal.ok().filter(|_| !halts).and_then(|it| Lateness::from_journal(it, settings.latency));
         let traffic = journal.ok().map(|journal| journal.traffic(self.history.nodes()));
-        MessageFigures { routes, timer_p99: lateness.map(|lateness| lateness.p99), traffic }
+        let anomalies =
+            if is_ok { Vec::new() } else { verdict::check(&self.history, settings).workload.stories };
+        let causes = journal
+            .map(|journal| Causes::find(&self.history, journal, routes.iter().flatten().next(), &anomalies));
+        MessageFigures {
+            causes: causes.unwrap_or_default(),
+            routes,
+            timer_p99: lateness.map(|lateness| lateness.p99),
+            traffic,
+        }
     }
 }
 

@@ -166,7 +166,7 @@ impl Engine {
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
         }
-        let MessageFigures { routes, timer_p99, traffic } = match self.backend(&request.run) {
+        let MessageFigures { routes, causes, timer_p99, traffic } = match self.backend(&request.run) {
             Backend::Maelstrom => {
                 files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
             }
@@ -179,7 +179,7 @@ impl Engine {
             outcome,
             fallback,
         };
-        Ok(Ok(result.with_traffic(traffic)))
+        Ok(Ok(result.with_traffic(traffic).with_causes(causes)))
     }
 
     /// Returns whether Maelstrom has yet to launch a node, whose log it opens first. Of a program that is not known to be

@@ -45,10 +45,10 @@ pub(crate) fn measure(run: &RunSpec, folder: Option<&Path>, results: &Path) -> a
         return Ok(EngineResult { distribution, ..outcome.into() }.with_traffic(traffic));
     }
     let outcome = exit_outcome::from_metrics(metrics, &files, settings).judged(files.findings(settings));
-    let MessageFigures { routes, timer_p99, traffic } = match run.backend() {
+    let MessageFigures { routes, causes, timer_p99, traffic } = match run.backend() {
         Backend::Maelstrom => files.journal_figures(settings, outcome.status() == Status::Ok),
         _ => files.stored_figures(),
     };
     let distribution = exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes));
-    Ok(EngineResult { distribution, timer_p99, ..outcome.into() }.with_traffic(traffic))
+    Ok(EngineResult { distribution, timer_p99, ..outcome.into() }.with_traffic(traffic).with_causes(causes))
 }

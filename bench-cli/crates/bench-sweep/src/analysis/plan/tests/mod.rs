@@ -4,13 +4,14 @@ mod answers;
 pub(crate) mod models;
 pub(crate) mod rows;
 
+use bench_test::causes::{Causes, Explanation, Habit};
 use bench_test::options::engine::EngineKind;
 
 use self::models::{Model, go_node, measure, with_lost_values};
 use self::rows::Sweep;
 use super::{Abridged, Missing, plan};
 use crate::analysis::runs::Purpose;
-use crate::record::RunRecord;
+use crate::record::{Distribution, RunRecord};
 use crate::spec::RunSpec;
 
 fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
@@ -57,9 +58,35 @@ fn given_timeouts_keep_their_full_product_and_come_first() {
 #[test]
 fn a_forecast_repeats_no_run_that_has_lost() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
+    let probe = "1 Probe with a batcher";
     let check = "4 Check with a batcher + 1 Partitions with a batcher + 1 Grid";
-    assert_eq!(sweep.waves, ["1 Probe", "2 Probe with a batcher", check, "3 Grid with a batcher"]);
+    assert_eq!(sweep.waves, ["1 Probe", probe, probe, check, "3 Grid with a batcher"]);
     assert!((180..=200).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
+}
+
+#[test]
+fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_one_row() {
+    for (habit, messages) in [(Habit::ForwardsKnown, 400.0), (Habit::ClientWaits, 56.0)] {
+        let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
+            unbatched(run).with(|record| {
+                record.metrics_mut().msgs_per_op = Some(messages);
+                let causes = Causes(vec![Explanation { habit, percent: 80, text: String::new() }]);
+                Distribution::set_causes(&mut record.measured.distribution, causes);
+            })
+        });
+        assert_eq!(sweep.waves, ["1 Probe", "1 Grid"], "{habit:?}");
+    }
+}
+
+#[test]
+fn a_node_that_fails_every_fresh_run_gets_two_checks() {
+    let fails = |run: RunSpec| {
+        let is_fresh = run.has_batcher() && run.settings.time_limit.as_secs() == 20;
+        if is_fresh { with_lost_values(unbatched(run)) } else { unbatched(run) }
+    };
+    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&fails);
+    assert_eq!(sweep.attempts.forecasts[0].checks.len(), 2);
+    assert!(sweep.attempts.forecasts[0].grid().is_empty(), "{:?}", sweep.waves);
 }
 
 #[test]

@@ -1,0 +1,19 @@
+//! The cause of a run's failure, or of a limit that it misses.
+
+use bench_test::causes::{Explanation, Miss};
+
+use super::{Goal, MetricDef};
+use crate::record::RunRecord;
+
+impl Goal {
+    /// Returns the habit that explains most of why `record` does not meet this goal, if its messages prove one.
+    #[doc(hidden)]
+    pub fn cause_of_miss<'a>(&self, record: &'a RunRecord) -> Option<&'a Explanation> {
+        let messages = record.msgs_per_op().zip(self.bound(MetricDef::MSGS_PER_OP));
+        record.causes().lead(Miss {
+            has_failed: !record.is_ok(),
+            load_of_messages: messages.map_or(0.0, |(sent, limit)| sent / limit),
+            is_too_slow: self.missed_by(&[record]).iter().any(|metric| metric.is_latency()),
+        })
+    }
+}

@@ -1,0 +1,173 @@
+//! Pairs each message between nodes with its reply, and with what came just before it.
+
+use std::borrow::Cow;
+use std::hash::Hasher as _;
+
+use bench_harness::address::{Address, NodeId};
+use rustc_hash::{FxHashMap, FxHasher};
+use serde::Deserialize;
+
+use crate::store::journal::{Journal, Message};
+
+/// A habit shows long before this, and a storm would take seconds to examine.
+const MAX_MESSAGES: usize = 100_000;
+const MAX_BYTES: usize = 32 << 20;
+
+type Link = (NodeId, NodeId);
+
+/// A message between nodes that is no reply. Times are in nanoseconds.
+pub(super) struct Request<'a> {
+    pub link: Link,
+    pub kind: Cow<'a, str>,
+    pub sent: u64,
+    /// Whether it has a `msg_id`, and has arrived.
+    pub expects_reply: bool,
+    /// When its reply has arrived.
+    pub answered: Option<u64>,
+    /// A hash of its body without the `msg_id`.
+    pub content: u64,
+    /// The indices of the sender's last request: to any node, on this link, and on this link with this content.
+    pub last_of_node: Option<usize>,
+    pub last_on_link: Option<usize>,
+    pub last_copy: Option<usize>,
+}
+
+/// The first messages between the nodes of a run.
+#[derive(Default)]
+pub(super) struct Exchanges<'a> {
+    /// In the order in which they were sent.
+    pub requests: Vec<Request<'a>>,
+    /// With the replies.
+    pub message_count: usize,
+    /// The same, but a batch counts once.
+    pub network_count: usize,
+    pub to_self_count: usize,
+    /// Twice the median time on the network.
+    pub round_trip: u64,
+    /// When each node has received each content, in order.
+    arrivals: FxHashMap<(NodeId, u64), Vec<u64>>,
+    /// When each node has received replies, in order.
+    replies: FxHashMap<NodeId, Vec<u64>>,
+}
+
+#[derive(Deserialize)]
+struct Head<'a> {
+    #[serde(borrow, default)]
+    r#type: Cow<'a, str>,
+    msg_id: Option<i128>,
+    in_reply_to: Option<i128>,
+}
+
+impl<'a> Exchanges<'a> {
+    pub(super) fn new(journal: &'a Journal) -> Exchanges<'a> {
+        let mut exchanges = Exchanges::default();
+        let mut open: FxHashMap<(Link, i128), usize> = FxHashMap::default();
+        let mut last_batch: FxHashMap<Link, u64> = FxHashMap::default();
+        let mut delays = Vec::new();
+        for (message, dest) in between_nodes(journal) {
+            let link = (message.src, dest);
+            let is_batched = journal.has_batches() && dest != message.src;
+            let joins_batch = is_batched && last_batch.insert(link, message.sent) == Some(message.sent);
+            exchanges.message_count += 1;
+            exchanges.network_count += usize::from(!joins_batch);
+            exchanges.to_self_count += usize::from(dest == message.src);
+            delays.extend(message.delivered.map(|at| at.saturating_sub(message.sent)));
+            let Ok(head) = serde_json::from_str::<Head<'_>>(&message.body) else { continue };
+            // Some libraries write 0 where they mean none.
+            let request = head.in_reply_to.and_then(|id| open.remove(&((dest, message.src), id)));
+            if request.is_some() || head.in_reply_to.is_some_and(|id| id != 0) {
+                exchanges.replies.entry(dest).or_default().extend(message.delivered);
+                request.into_iter().for_each(|index| exchanges.requests[index].answered = message.delivered);
+                continue;
+            }
+            if let Some(id) = head.msg_id {
+                open.entry((link, id)).or_insert(exchanges.requests.len());
+            }
+            exchanges.add_request(message, link, head);
+        }
+        delays.sort_unstable();
+        exchanges.round_trip = 2 * delays.get(delays.len() / 2).unwrap_or(&0);
+        exchanges
+            .arrivals
+            .values_mut()
+            .chain(exchanges.replies.values_mut())
+            .for_each(|times| times.sort_unstable());
+        exchanges.link_requests();
+        exchanges
+    }
+
+    fn add_request(&mut self, message: &Message, link: Link, head: Head<'a>) {
+        let content = content(&message.body);
+        self.arrivals.entry((link.1, content)).or_default().extend(message.delivered);
+        self.requests.push(Request {
+            link,
+            kind: head.r#type,
+            sent: message.sent,
+            expects_reply: head.msg_id.is_some() && message.delivered.is_some(),
+            answered: None,
+            content,
+            last_of_node: None,
+            last_on_link: None,
+            last_copy: None,
+        });
+    }
+
+    fn link_requests(&mut self) {
+        let mut of_node = FxHashMap::default();
+        let mut on_link = FxHashMap::default();
+        let mut copies = FxHashMap::default();
+        for (index, request) in self.requests.iter_mut().enumerate() {
+            request.last_of_node = of_node.insert(request.link.0, index);
+            request.last_on_link = on_link.insert(request.link, index);
+            request.last_copy = copies.insert((request.link, request.content), index);
+        }
+    }
+
+    /// Lists the requests that were sent before, each with its last copy.
+    pub(super) fn repeats(&self) -> impl Iterator<Item = (&Request<'a>, &Request<'a>)> {
+        self.requests.iter().filter_map(|request| Some((request, &self.requests[request.last_copy?])))
+    }
+
+    /// Returns whether the sender of `request` had received the same content `within` this time before.
+    pub(super) fn follows_copy(&self, request: &Request<'_>, within: u64) -> bool {
+        has_time_before(self.arrivals.get(&(request.link.0, request.content)), request.sent, within)
+    }
+
+    /// Returns whether `node` has received a reply `within` this time before `time`.
+    pub(super) fn follows_reply(&self, node: NodeId, time: u64, within: u64) -> bool {
+        has_time_before(self.replies.get(&node), time, within)
+    }
+
+    /// Returns the share of all messages, in per cent, that `requests` and their replies make up.
+    pub(super) fn percent<'r>(&self, requests: impl IntoIterator<Item = &'r Request<'r>>) -> f64 {
+        let messages: usize =
+            requests.into_iter().map(|request| 1 + usize::from(request.answered.is_some())).sum();
+        100.0 * messages as f64 / self.message_count.max(1) as f64
+    }
+}
+
+fn has_time_before(times: Option<&Vec<u64>>, time: u64, within: u64) -> bool {
+    let earlier = times.and_then(|times| times[..times.partition_point(|at| *at <= time)].last());
+    earlier.is_some_and(|at| time - at <= within)
+}
+
+fn between_nodes(journal: &Journal) -> impl Iterator<Item = (&Message, NodeId)> {
+    let mut bytes = 0;
+    let first = journal.messages().iter().take(MAX_MESSAGES).take_while(move |message| {
+        bytes += message.body.len();
+        bytes <= MAX_BYTES
+    });
+    first.filter_map(
+        |message| if let Address::Node(dest) = message.dest { Some((message, dest)) } else { None },
+    )
+}
+
+fn content(body: &str) -> u64 {
+    let (before, after) = body.split_once("\"msg_id\":").unwrap_or((body, ""));
+    let mut hasher = FxHasher::default();
+    hasher.write(before.as_bytes());
+    hasher.write(
+        after.trim_start_matches([' ', '-']).trim_start_matches(|c: char| c.is_ascii_digit()).as_bytes(),
+    );
+    hasher.finish()
+}

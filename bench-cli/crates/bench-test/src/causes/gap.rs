@@ -1,0 +1,39 @@
+//! Finds a value that the final reads lack. Maelstrom's checker misses one that the very last read has.
+
+use std::collections::BTreeMap;
+
+use bench_harness::address::NodeId;
+use bench_harness::history::{History, OpType, OpValue};
+use rustc_hash::FxHashSet;
+
+/// The first acknowledged value that some nodes never showed.
+pub(super) struct Gap {
+    /// The node that got it from a client.
+    pub origin: NodeId,
+    pub lacking: Vec<NodeId>,
+}
+
+impl Gap {
+    pub(super) fn find(history: &History) -> Option<Gap> {
+        let mut final_reads = BTreeMap::new();
+        let mut broadcasts = Vec::new();
+        for op in history.events().iter().filter(|op| op.kind == OpType::Ok) {
+            let node = || history.node_named(&history.node_of(op.process));
+            match op.value {
+                OpValue::Element(value) => broadcasts.push((value, node()?)),
+                OpValue::Read(read) if history.event(op.invocation).is_final => {
+                    final_reads.insert(node()?, history.values(read).iter().collect::<FxHashSet<_>>());
+                }
+                _ => {}
+            }
+        }
+        broadcasts.into_iter().find_map(|(value, origin)| {
+            let lacking: Vec<NodeId> = final_reads
+                .iter()
+                .filter(|(_, read)| !read.contains(&value))
+                .map(|(node, _)| *node)
+                .collect();
+            (!lacking.is_empty()).then_some(Gap { origin, lacking })
+        })
+    }
+}

@@ -1,0 +1,309 @@
+//! The habits that messages can prove. A row is a count, a threshold and a sentence.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::Counterexample;
+use bench_harness::history::{Function, History, OpType};
+use rustc_hash::FxHashMap;
+
+use super::exchange::{Exchanges, Request};
+use super::gap::Gap;
+use super::{Explanation, Habit};
+use crate::explain::spread;
+use crate::routes::Routes;
+use crate::store::journal::Journal;
+
+const MS: u64 = 1_000_000;
+/// A message that a node sends within this time of an event is its reaction.
+const REACTION: u64 = 5 * MS;
+/// Fewer requests show no habit.
+const MIN_REQUESTS: usize = 10;
+
+/// A single event is proof.
+const ALL: f64 = 100.0;
+/// A share that coincidences in a busy cluster do not reach.
+const MOST: f64 = 50.0;
+/// A share of the messages that occasional losses and slow replies do not reach.
+const MANY: f64 = 20.0;
+/// The share of one node among 25.
+const SOME: f64 = 3.0;
+
+pub(super) struct Row {
+    habit: Habit,
+    count: fn(&Run<'_>) -> Option<Count>,
+    min_percent: f64,
+    /// Whether the count is of messages that would go with the habit.
+    costs_messages: bool,
+}
+
+/// A failure takes the first row that explains it.
+pub(super) const TABLE: [Row; 11] = [
+    Row { habit: Habit::ClientWaits, count: client_waits, min_percent: MOST, costs_messages: false },
+    Row { habit: Habit::SendsNothing, count: sends_nothing, min_percent: ALL, costs_messages: false },
+    Row { habit: Habit::SendsOneWay, count: sends_one_way, min_percent: ALL, costs_messages: false },
+    Row { habit: Habit::WaitsForReplies, count: waits_for_replies, min_percent: MOST, costs_messages: false },
+    Row { habit: Habit::OmitsValue, count: omits_value, min_percent: ALL, costs_messages: false },
+    Row { habit: Habit::ForwardsKnown, count: forwards_known, min_percent: MANY, costs_messages: true },
+    Row { habit: Habit::NeverAnswers, count: never_answers, min_percent: MANY, costs_messages: true },
+    Row { habit: Habit::RepeatsEarly, count: repeats_early, min_percent: MANY, costs_messages: true },
+    Row {
+        habit: Habit::RepeatsBehindBatcher,
+        count: repeats_behind_batcher,
+        min_percent: MANY,
+        costs_messages: false,
+    },
+    Row { habit: Habit::SendsOneByOne, count: sends_one_by_one, min_percent: MANY, costs_messages: true },
+    Row { habit: Habit::SendsToItself, count: sends_to_itself, min_percent: SOME, costs_messages: true },
+];
+
+pub(super) struct Run<'a> {
+    pub history: &'a History,
+    pub journal: &'a Journal,
+    pub exchanges: Exchanges<'a>,
+    pub routes: Option<&'a Routes>,
+    /// The first lost value, if all messages were recorded.
+    pub loss: Option<&'a Counterexample>,
+    /// The same by the final reads.
+    pub gap: Option<Gap>,
+}
+
+struct Count {
+    percent: f64,
+    text: String,
+}
+
+impl Row {
+    pub(super) fn explain(&self, run: &Run<'_>) -> Option<Explanation> {
+        let Count { percent, text } = (self.count)(run).filter(|count| count.percent >= self.min_percent)?;
+        let percent = if self.costs_messages { percent.round() as u8 } else { 0 };
+        Some(Explanation { habit: self.habit, percent, text })
+    }
+}
+
+fn percent(part: usize, whole: usize) -> f64 {
+    if whole < MIN_REQUESTS { 0.0 } else { 100.0 * part as f64 / whole as f64 }
+}
+
+fn median_ms(mut nanos: Vec<u64>) -> Option<u64> {
+    nanos.sort_unstable();
+    Some((nanos.get(nanos.len() / 2)? + MS / 2) / MS)
+}
+
+/// Counts the broadcasts that are acknowledged after a round trip or more, just as a peer's reply arrives.
+fn client_waits(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+    let mut asked = FxHashMap::default();
+    let mut broadcasts = 0;
+    let mut waits = Vec::new();
+    // The exchanges may end before the journal.
+    let end = exchanges.requests.last()?.sent;
+    for message in journal.others().iter().take_while(|message| message.sent <= end) {
+        match (message.src, message.dest) {
+            (Address::Client(client), _) => drop(asked.insert(client, message.delivered)),
+            (Address::Node(node), Address::Client(client)) if message.body.contains("broadcast_ok") => {
+                let Some(since) = asked.remove(&client).flatten() else { continue };
+                let waited = message.sent.saturating_sub(since);
+                broadcasts += 1;
+                if waited >= exchanges.round_trip.max(REACTION)
+                    && exchanges.follows_reply(node, message.sent, MS)
+                {
+                    waits.push(waited);
+                }
+            }
+            _ => {}
+        }
+    }
+    let percent = percent(waits.len(), broadcasts);
+    let text = format!(
+        "The node answers its client only after its peers have answered, so a broadcast takes {} ms. Answer the client first.",
+        median_ms(waits)?
+    );
+    Some(Count { percent, text })
+}
+
+fn sends_nothing(run: &Run<'_>) -> Option<Count> {
+    let text = "The nodes sent each other nothing in the whole run. Send each new value to the other nodes."
+        .to_owned();
+    (run.gap.is_some() && run.journal.messages().is_empty()).then_some(Count { percent: ALL, text })
+}
+
+/// Finds a node that lacks a value, and to which no chain of links leads from the value's first node.
+fn sends_one_way(Run { history, journal, exchanges, gap, .. }: &Run<'_>) -> Option<Count> {
+    let Gap { origin, lacking } =
+        gap.as_ref().filter(|_| exchanges.message_count == journal.messages().len())?;
+    let links: BTreeSet<(NodeId, NodeId)> = exchanges.requests.iter().map(|request| request.link).collect();
+    if links.is_empty() || links.iter().any(|&(src, dest)| src != dest && links.contains(&(dest, src))) {
+        return None;
+    }
+    let mut reached = BTreeSet::from([*origin]);
+    while let Some(&(_, dest)) =
+        links.iter().find(|(src, dest)| reached.contains(src) && !reached.contains(dest))
+    {
+        reached.insert(dest);
+    }
+    let unreached = lacking.iter().find(|node| !reached.contains(node))?;
+    let text = format!(
+        "On each link, the nodes send only one way, so nothing leads from {} to {}. Send values in both directions.",
+        history.nodes()[origin.index()],
+        history.nodes()[unreached.index()]
+    );
+    Some(Count { percent: ALL, text })
+}
+
+/// Counts the new requests that leave just as the reply to the one before arrives. A ticker of one round trip does so
+/// too, but builds no queue: its values wait less than a round trip in each node, and all have left at the end.
+fn waits_for_replies(Run { journal, exchanges, routes, gap, .. }: &Run<'_>) -> Option<Count> {
+    let requests = &exchanges.requests;
+    let follows = |request: &Request<'_>, earlier: Option<usize>| {
+        let answered = earlier.and_then(|index| requests[index].answered);
+        answered.is_some_and(|at| (at..=at + REACTION).contains(&request.sent))
+    };
+    let is_chained = |request: &&Request<'_>| {
+        follows(request, request.last_of_node) || follows(request, request.last_on_link)
+    };
+    let chained: Vec<&Request<'_>> = requests.iter().filter(is_chained).collect();
+    let round_trip_ms = Some(exchanges.round_trip / MS).filter(|ms| *ms > 0 && !journal.has_batches())?;
+    let effect = match routes {
+        Some(Routes { median, .. }) if median.waited_ms > round_trip_ms * u64::from(median.hops) => {
+            format!("a value waits {} ms in nodes", median.waited_ms)
+        }
+        _ if gap.is_some() && is_sending_at_end(&chained, journal, exchanges.round_trip) => {
+            "values were still waiting at the end".to_owned()
+        }
+        _ => return None,
+    };
+    let percent = percent(chained.len(), requests.len());
+    let text = format!(
+        "{percent:.0} % of the requests wait for the reply to the one before, so {effect}. Let the calls overlap."
+    );
+    Some(Count { percent, text })
+}
+
+fn is_sending_at_end(requests: &[&Request<'_>], journal: &Journal, round_trip: u64) -> bool {
+    let last_new = requests.iter().rfind(|request| request.last_copy.is_none());
+    last_new
+        .zip(journal.others().last())
+        .is_some_and(|(request, last_read)| request.sent + 2 * round_trip >= last_read.sent)
+}
+
+/// Follows a lost value to the last message that should have brought it, such as one across a cut.
+fn omits_value(run: &Run<'_>) -> Option<Count> {
+    Some(Count { percent: ALL, text: spread::in_words(run.history, run.loss?, run.journal)? })
+}
+
+/// Counts the repeats that follow the arrival of a copy. Timers that are a multiple of the latency seem to do so too. But
+/// they also repeat where no copy has arrived, and send no two copies at once.
+fn forwards_known(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+    let repeats = exchanges.repeats().count();
+    let at_once = exchanges.repeats().filter(|(request, copy)| request.sent - copy.sent <= REACTION).count();
+    if journal.has_batches() || has_retry_timer(exchanges) || percent(at_once, repeats) < MANY {
+        return None;
+    }
+    let percent = exchanges.percent(exchanges.repeats().map(|(request, _)| request));
+    let text = format!(
+        "{percent:.0} % of the messages forward a value that the node already had. Forward a value only when it is new."
+    );
+    Some(Count { percent, text })
+}
+
+/// Returns whether some repeats follow no copy, as those of a value's first node do.
+fn has_retry_timer(exchanges: &Exchanges<'_>) -> bool {
+    let unprompted =
+        exchanges.repeats().filter(|(request, _)| !exchanges.follows_copy(request, 2 * REACTION)).count();
+    percent(unprompted, exchanges.repeats().count()) >= 1.0
+}
+
+/// Counts the repeats of a type that never gets a reply. A node that sends its whole state on each tick expects none,
+/// but it repeats only its latest message. And one that sends a fixed number of copies stops.
+fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+    let requests = &exchanges.requests;
+    let end = requests.last().filter(|_| !journal.has_batches() && has_retry_timer(exchanges))?.sent;
+    let answered: BTreeSet<&str> =
+        requests.iter().filter(|request| request.answered.is_some()).map(|request| &*request.kind).collect();
+    let mut spans: FxHashMap<_, (u64, u64)> = FxHashMap::default();
+    for request in requests {
+        spans.entry((request.link, request.content)).or_insert((request.sent, request.sent)).1 = request.sent;
+    }
+    let mut by_kind: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
+    for (request, _) in exchanges.repeats() {
+        let (first, last) = spans[&(request.link, request.content)];
+        let is_endless = last - first >= (end - first) * 3 / 4 && last - first > 2 * exchanges.round_trip;
+        let is_overtaken = request
+            .last_on_link
+            .is_some_and(|index| Some(index) != request.last_copy && requests[index].kind == request.kind);
+        if request.expects_reply && is_endless && is_overtaken && !answered.contains(&*request.kind) {
+            by_kind.entry(&request.kind).or_default().push(request);
+        }
+    }
+    let (kind, repeats) = by_kind.into_iter().max_by_key(|(_, repeats)| repeats.len())?;
+    let kind: String = kind.chars().filter(|c| c.is_alphanumeric() || "_-".contains(*c)).take(40).collect();
+    let percent = exchanges.percent(repeats);
+    let text = format!(
+        "`{kind}` has a msg_id but is never answered, and its repeats are {percent:.0} % of the messages. Reply to it, with in_reply_to."
+    );
+    Some(Count { percent, text })
+}
+
+/// Lists the requests that are sent again while the reply to their last copy is on its way, each with its delay.
+fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec<u64>) {
+    let early =
+        exchanges.repeats().filter(|(request, copy)| copy.answered.is_some_and(|at| request.sent <= at));
+    early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip()
+}
+
+fn repeats_early(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+    let (repeats, delays) = early_repeats(exchanges);
+    let round_trip_ms = (exchanges.round_trip + MS / 2) / MS;
+    // A later repeat has met a slow peer, and one at once is no timeout.
+    let after_ms = median_ms(delays).filter(|ms| (1..=round_trip_ms).contains(ms))?;
+    let percent = exchanges.percent(repeats);
+    let text = format!(
+        "Requests are sent again after {after_ms} ms, before the answer could arrive: a round trip takes {round_trip_ms} ms. That causes \
+         {percent:.0} % of the messages. Wait longer before sending again."
+    );
+    (!journal.has_batches() && has_retry_timer(exchanges)).then_some(Count { percent, text })
+}
+
+fn repeats_behind_batcher(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+    let (repeats, _) = early_repeats(exchanges);
+    let percent = percent(repeats.len(), exchanges.requests.len());
+    let text = format!(
+        "{percent:.0} % of the requests are sent again while their answers wait in the batcher. Wait longer before sending again."
+    );
+    journal.has_batches().then_some(Count { percent, text })
+}
+
+/// Counts the requests that leave together with another on their link, if values wait in nodes and travel alone.
+fn sends_one_by_one(Run { history, journal, exchanges, routes, .. }: &Run<'_>) -> Option<Count> {
+    /// Values that wait longer than this in each node have met a timer, and not just a busy node.
+    const MIN_WAIT_MS: u64 = 15;
+    const MAX_VALUES_PER_MESSAGE: f64 = 1.1;
+    let Routes { median, messages, .. } = routes.filter(|_| !journal.has_batches())?;
+    let values = history
+        .events()
+        .iter()
+        .filter(|op| op.function == Function::Broadcast && op.kind == OpType::Ok)
+        .count();
+    let values_per_message = (values * (history.nodes().len() - 1)) as f64 / messages.new.max(1) as f64;
+    if values_per_message > MAX_VALUES_PER_MESSAGE || median.waited_ms < MIN_WAIT_MS * u64::from(median.hops)
+    {
+        return None;
+    }
+    let requests = &exchanges.requests;
+    let has_company = |request: &&Request<'_>| {
+        request.last_on_link.is_some_and(|index| request.sent - requests[index].sent <= REACTION)
+    };
+    let percent = exchanges.percent(requests.iter().filter(has_company));
+    let text = format!(
+        "On each tick, the node sends one value in each message. Send each peer all its values in one message, which saves {percent:.0} %."
+    );
+    Some(Count { percent, text })
+}
+
+fn sends_to_itself(Run { exchanges, .. }: &Run<'_>) -> Option<Count> {
+    let percent = percent(exchanges.to_self_count, exchanges.network_count);
+    let text = format!(
+        "{percent:.0} % of the messages are from nodes to themselves. Leave the node's own name out of its peers."
+    );
+    Some(Count { percent, text }).filter(|_| exchanges.to_self_count > 0)
+}

@@ -1,0 +1,53 @@
+//! Each row of the table of causes has a broken node that gets it, and an odd but correct one that does not.
+#![cfg(simulated)]
+
+use bench_test::causes::{Causes, Habit};
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixture_node, stdout};
+
+const RUN: &str = "test -w broadcast --seed 1 --node-count 3 --rate 40 --time-limit 3 --recovery 3 --latency 100 --no-plots -q";
+
+/// Returns the habits that a run of `habits.py` proves, and what `test` has printed.
+fn run(habit: &str, flags: &str) -> (Vec<Habit>, String) {
+    let place = Place::new();
+    let line = format!("{RUN} --node-args {habit} {flags}");
+    let mut command = place.bench(&line.split_whitespace().collect::<Vec<_>>());
+    let output = command.arg("--bin").arg(fixture_node("workloads/habits.py")).output().unwrap();
+    let habits = Causes::read(&place.path("store/latest")).0.iter().map(|cause| cause.habit).collect();
+    (habits, stdout(&output).split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[test]
+fn a_broken_node_gets_its_cause_in_the_verdict() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for (node, flags, habit, phrase) in [
+        ("silent", "", Habit::SendsNothing, "sent each other nothing"),
+        ("downwards", "--challenge 3b", Habit::SendsOneWay, "only one way"),
+        ("ring", "--nemesis partition --nemesis-interval 1", Habit::OmitsValue, "send it again until"),
+        ("deaf", "--max-msgs-per-op 3", Habit::NeverAnswers, "`copy` has a msg_id but is never answered"),
+        ("hasty", "--max-msgs-per-op 3", Habit::RepeatsEarly, "a round trip takes 200 ms"),
+        ("singles", "--max-msgs-per-op 1", Habit::SendsOneByOne, "one value in each message"),
+        ("queue", "--max-latency 300ms", Habit::WaitsForReplies, "wait for the reply to the one before"),
+        ("queue", "--rate 200", Habit::WaitsForReplies, "still waiting at the end"),
+        ("mirror", "--max-msgs-per-op 2.5", Habit::SendsToItself, "from nodes to themselves"),
+    ] {
+        let (habits, said) = run(node, flags);
+        assert!(habits.first() == Some(&habit) && said.contains(phrase), "{node}: {habits:?}\n{said}");
+    }
+    assert_eq!(run("polite", "").0, [Habit::ClientWaits]);
+    assert_eq!(run("hasty", "--batcher --batch-timeout 200").0, [Habit::RepeatsBehindBatcher]);
+}
+
+#[test]
+fn an_odd_but_correct_node_gets_none() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for node in ["ring", "state", "batches", "sleepy"] {
+        let (habits, said) = run(node, "--max-msgs-per-op 0.01 --max-latency 1ms");
+        assert!(habits.is_empty() && said.contains("failed"), "{node}: {habits:?}\n{said}");
+    }
+}
