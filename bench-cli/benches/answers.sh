@@ -52,5 +52,5 @@ printf '%s' "$folders" | while IFS= read -r folder; do
     answer=$(first 'Ctrl-C keeps this answer' "$log")
     [ -n "$answer" ] || [ "$status" = 124 ] || answer=$all
     runs=$(find "$out/$name" -name sweep.csv -exec tail -q -n +2 {} + 2>/dev/null | wc -l)
-    printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$(first '[0-9] msgs/op' "$log")" "${answer:--}" "$all" "$runs" "$status"
+    printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$(first '[0-9] msgs/op|msgs/op [0-9]' "$log")" "${answer:--}" "$all" "$runs" "$status"
 done

@@ -23,6 +23,7 @@ use bench_sweep::analysis::{Series, View, Warning, names};
 use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
 use bench_sweep::spec::{Names, Parameter};
 use bench_test::output::terminal;
 use bench_test::output::wrap::wrapped;
@@ -153,6 +154,32 @@ impl Outcome {
     }
 }
 
+/// Names each sweep's failed attempts, and what it lacks beside its listed runs.
+fn failures_and_gaps(Sweeps { stored, labels, runs, .. }: &Sweeps, limits: &[Limits]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for ((label, runs), sweep) in labels.iter().zip(runs).zip(stored) {
+        sentences.extend(failures::in_short(label, &sweep.csv.with_file_name(""), runs));
+        if runs.gaps.grid.is_none() {
+            sentences.extend(bench_report::sentences::unfinished::sentence(
+                label,
+                &conclude(runs, View::new(limits)),
+            ));
+        }
+    }
+    sentences
+}
+
+/// Lists what a table of the sweeps' answers does not show.
+pub(super) fn caveats(all: &Sweeps, limits: &[Limits]) -> Vec<String> {
+    let mut caveats = failures_and_gaps(all, limits);
+    for (label, runs) in all.labels.iter().zip(&all.runs).filter(|(_, runs)| runs.gaps.grid.is_some()) {
+        caveats
+            .extend(bench_report::sentences::unfinished::sentence(label, &conclude(runs, View::new(limits))));
+    }
+    caveats.extend(Warning::mixed_engines(all.records()).map(|warning| warning.to_string()));
+    caveats
+}
+
 /// Prints the differences, and the answer of each sweep of `combined`. With `combined`, the sweeps need no pairs.
 pub(super) fn report(
     args: &CompareArgs,
@@ -247,16 +274,7 @@ pub(super) fn report(
     let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
     let mut failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
-    for ((label, runs), sweep) in labels.iter().zip(runs).zip(stored) {
-        failed.extend(failures::in_short(label, &sweep.csv.with_file_name(""), runs));
-        // The overview has named a sweep whose grid is unfinished.
-        if runs.gaps.grid.is_none() {
-            failed.extend(bench_report::sentences::unfinished::sentence(
-                label,
-                &conclude(runs, View::new(&limits)),
-            ));
-        }
-    }
+    failed.extend(failures_and_gaps(all, &limits));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
     let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };

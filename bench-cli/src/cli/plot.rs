@@ -62,7 +62,7 @@ pub struct PlotArgs {
     fail_if: FailIfArgs,
     /// Draw only this file, .svg, .png or .pdf [default: every plot and report.html, next to the CSV;
     /// comparison.svg and the folder comparison, next to the last of several]
-    #[arg(short, long, value_name = "FILE", conflicts_with = "format")]
+    #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// The plot that -o writes [default: latency-fit, or the comparison of several sweeps]
     #[arg(long, alias = "picture", value_name = "NAME", requires = "output")]
@@ -131,6 +131,10 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         UsageError::new("--fail-on-regression and --subset compare sweeps; give the CSV of a second one")
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
+    ensure!(
+        args.output.is_none() || !args.formats.has_json() && !args.formats.has_benchmark(),
+        UsageError::new("-o draws only one file, and cannot be used with --format json or benchmark")
+    );
     let page = args.paper.page()?;
     if args.paper.given() && args.formats.given() {
         errln!("warning: --format has no effect on figures for a paper; give it in a command of its own");
@@ -194,7 +198,9 @@ fn redraw(
     match &args.output {
         Some(file) => {
             write_picture(&figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?, file)?;
-            outln!("drew {}", file.display());
+            if !is_table {
+                outln!("drew {}", file.display());
+            }
         }
         None if args.paper.given() => draw_figures(&figures, &outputs)?,
         None => {
@@ -245,7 +251,13 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
         threshold: None,
         begins_with_designs: true,
     };
-    let outcome = compare::report(&compared, &sweeps, Some(&combined))?;
+    let outcome = if args.formats.has_markdown() && !args.verbose && !args.fail_on_regression {
+        out!("{}", markdown::comparison::designs(&combined, &args.paper.rename));
+        compare::caveats(&sweeps, view.limits).iter().for_each(|caveat| errln!("warning: {caveat}"));
+        None
+    } else {
+        Some(compare::report(&compared, &sweeps, Some(&combined))?)
+    };
     let svg = match &args.plot {
         Some(name) => figures.draw(name)?,
         None => figures.draw_comparison(&combined)?,
@@ -267,5 +279,5 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
             format.note(&draw_combined(&figures, &last.with_file_name(""), &PICTURE_FORMATS)?);
         }
     }
-    Ok(outcome.finish())
+    Ok(outcome.map_or(ExitCode::SUCCESS, compare::Outcome::finish))
 }

@@ -51,12 +51,25 @@ impl Sweeps {
         }
     }
 
-    /// Returns the given limits, else the first that are stored, else the challenges' if they apply to the first sweep.
+    /// Returns the given limits, else the first that are stored and the challenges of the others, else the challenges' if they apply to the first sweep.
     pub fn limits(&self) -> Vec<Limits> {
         let stored = self.stored.iter().filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
         let is_challenge = |record: &RunRecord| Conditions::of(record.settings()) == Conditions::Challenge;
         match std::iter::once(&self.given).chain(stored).find(|limits| !limits.is_empty()) {
-            Some(all) => {
+            Some(first) => {
+                let mut all = first.clone();
+                if self.given.is_empty() {
+                    let others = self
+                        .stored
+                        .iter()
+                        .filter_map(|sweep| sweep.spec.as_ref())
+                        .flat_map(|spec| &spec.limits);
+                    let names: BTreeSet<&str> = others.map(|limits| limits.name).collect();
+                    let is_missing = |challenge: &Limits| {
+                        names.contains(challenge.name) && first.iter().all(|own| own.name != challenge.name)
+                    };
+                    all.extend(Limits::CHALLENGES.into_iter().filter(is_missing));
+                }
                 all.iter().map(|limits| limits.at(self.records().map(RunRecord::settings))).collect()
             }
             None if self.stored[0].records.iter().all(is_challenge) => Limits::CHALLENGES.to_vec(),

@@ -106,10 +106,10 @@ pub struct SweepArgs {
     /// Repeat the failed runs of an earlier sweep in the same folder
     #[arg(long, conflicts_with = "force", hide_short_help = true)]
     retry_failed: bool,
-    /// End with the answer, and skip the runs for lines and for tree4
+    /// End with the answer, and skip the other runs
     ///
     /// It needs --source or --batcher, and the default timeouts. The same command without it adds those runs.
-    #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
+    #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"], hide_short_help = true)]
     answer_only: bool,
     /// Print what would run, and run nothing
     ///

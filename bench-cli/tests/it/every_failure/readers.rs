@@ -142,9 +142,11 @@ impl Reading {
     /// Lists the configurations that its sentences recommend, or that a row of a table passes.
     pub fn passed(&self) -> BTreeSet<Configuration> {
         let mut passed = self.recommended();
-        for row in
-            self.text.lines().filter(|line| line.trim_end_matches([' ', '|', '★']).ends_with(" passed"))
-        {
+        for row in self.text.lines().filter(|line| {
+            [" passed", " would pass"]
+                .iter()
+                .any(|verdict| line.trim_end_matches([' ', '|', '★']).ends_with(verdict))
+        }) {
             let timeout_ms = row.split_whitespace().find_map(|cell| cell.parse().ok());
             passed.insert(Configuration {
                 timeout_ms,

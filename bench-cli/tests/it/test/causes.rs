@@ -25,7 +25,7 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
     }
     for (node, flags, habit, phrase) in [
         ("silent", "", Habit::SendsNothing, "sent each other nothing"),
-        ("downwards", "--challenge 3b", Habit::SendsOneWay, "only one way"),
+        ("downwards", "--strict", Habit::SendsOneWay, "only one way"),
         ("ring", "--nemesis partition --nemesis-interval 1", Habit::OmitsValue, "send it again until"),
         ("deaf", "--max-msgs-per-op 3", Habit::NeverAnswers, "`copy` has a msg_id but is never answered"),
         ("hasty", "--max-msgs-per-op 3", Habit::RepeatsEarly, "a round trip takes 200 ms"),

@@ -51,6 +51,7 @@ impl<'c, 'a> Figures<'c, 'a> {
             // A rename of one of the words has no effect here, and is valid all the same.
             renames.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
         }
+        mark_forecasts(&mut series);
         let curves = conclusions.curves().to_vec();
         let extended = extend(&series, &curves);
         let recommended = Recommended::from_conclusions(conclusions, &extended);
@@ -71,7 +72,8 @@ impl<'c, 'a> Figures<'c, 'a> {
             let all = sweeps.iter().flat_map(|(_, series)| series).zip(names);
             Ok::<Vec<_>, UsageError>(all.map(|(one, name)| Series { name, ..one.clone() }).collect())
         };
-        let series = named(combined.sweeps(), renames)?;
+        let mut series = named(combined.sweeps(), renames)?;
+        mark_forecasts(&mut series);
         let on_words = combined.on_words().map(|sweeps| {
             // A rename of one of the words has no effect here, and is valid all the same.
             let applies = |one: &&Rename| named(sweeps, std::slice::from_ref(*one)).is_ok();
@@ -122,10 +124,22 @@ impl<'c, 'a> Figures<'c, 'a> {
             _ => self.content(),
         };
         match name {
+            LATENCY_FIT if self.on_words.is_none() => {
+                let (series, curves) = self.with_timeouts();
+                latency::render(Content { series: &series, ..content }, &curves)
+            }
             LATENCY_FIT => latency::render(content, &self.curves),
             HEAT_MAP => heat_map::render(content, &self.curves),
             _ => draw(content),
         }
+    }
+
+    /// Leaves out the designs without batching, which have no place on the axis of the others.
+    fn with_timeouts(&self) -> (Vec<Series<'a>>, Vec<Curve<'a>>) {
+        let has_timeouts =
+            self.series.iter().any(|one| one.axis == Parameter::BatchTimeout && !one.is_as_it_is());
+        let all = self.series.iter().cloned().zip(self.curves.iter().cloned());
+        all.filter(|(one, _)| !has_timeouts || !one.is_as_it_is()).unzip()
     }
 
     /// Returns the name of the main plot: that of the latencies, unless a table has none.
@@ -189,7 +203,7 @@ impl<'c, 'a> Figures<'c, 'a> {
         match name {
             LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
             MESSAGES => !lacks_messages,
-            BYTES => messages::has_bytes(&self.series),
+            BYTES => messages::has_bytes(&self.series) && !self.series.iter().all(Series::is_forecast),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
             DISTRIBUTION if is_imported => records().any(|record| record.stable_distribution().is_some()),
             EFFECTS => Parameter::varying(runs()).len() > 1,
@@ -199,6 +213,11 @@ impl<'c, 'a> Figures<'c, 'a> {
             _ => true,
         }
     }
+}
+
+/// In a post, the picture of a forecast must not say that the node itself batches.
+fn mark_forecasts(series: &mut [Series<'_>]) {
+    series.iter_mut().filter(|one| one.is_forecast()).for_each(|one| one.name.push_str(" (forecast)"));
 }
 
 /// Adds to each of `series` the runs that followed the grid of its curve.

@@ -90,7 +90,9 @@ pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String 
         series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
     let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
     let engines = engines.into_iter().filter(|engine| !engine.is_empty()).collect::<Vec<_>>().join(" / ");
+    let is_forecast = records.iter().any(|record| record.run.has_batcher());
     let mut all = names::settings(records);
+    all.extend(is_forecast.then(|| "with a batcher: a forecast".to_owned()));
     all.extend((!engines.is_empty()).then(|| format!("engine {engines}")));
     all.join("  ·  ")
 }

@@ -65,8 +65,11 @@ impl Recommended {
 
     /// Returns the legend entry, if any of `series` has a recommended configuration.
     pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
-        let has_any = series.into_iter().any(|series| all.iter().any(|one| one.series == series.name));
+        let mut starred =
+            series.into_iter().filter(|series| all.iter().any(|one| one.series == series.name)).peekable();
+        let has_any = starred.peek().is_some();
         let text = match all.iter().any(|one| one.is_unclear) {
+            _ if starred.all(Series::is_forecast) => "forecast: would pass with fewest messages",
             true => "passes with fewest messages; hollow: fewer, but undecided",
             false => "recommended: passes with fewest messages",
         };

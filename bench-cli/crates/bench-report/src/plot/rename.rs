@@ -62,6 +62,15 @@ pub fn across_sweeps(
     Ok(names)
 }
 
+/// Renames a sweep, or the series of a configuration such as `hub at 200 ms`.
+pub(crate) fn name(renames: &[Rename], text: &str) -> String {
+    let mut renamer = Renamer::new(renames);
+    match text.rsplit_once(" at ") {
+        Some((series, value)) => format!("{} at {value}", renamer.series(series)),
+        None => renamer.series(text),
+    }
+}
+
 /// Applies renames, and records which of them had an effect.
 struct Renamer<'a> {
     renames: &'a [Rename],

@@ -2,7 +2,6 @@
 
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
-use bench_sweep::analysis::runs::Design;
 use bench_sweep::record::RunRecord;
 use bench_test::causes::{Explanation, Habit};
 
@@ -39,11 +38,9 @@ pub(super) fn of_written(
 /// Says why a node that needs batching has no forecast, if its habits have prevented one.
 pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
     let runs = conclusions.runs();
-    let (habit, attempts) = match runs.of_design(Design::BATCHER) {
-        Some(forecast) => (Habit::RepeatsBehindBatcher, forecast.attempts()),
-        None => (Habit::ClientWaits, runs.attempts()),
-    };
-    let cause = attempts.iter().find_map(|attempt| attempt.record.causes().of(habit))?;
+    let attempts = runs.attempts();
+    let shown = |habit| attempts.iter().find_map(|attempt| attempt.record.causes().of(habit));
+    let cause = shown(Habit::ClientWaits).or_else(|| shown(Habit::RepeatsBehindBatcher))?;
     Some(format!("There is no forecast with a batcher. {}", cause.text))
 }
 

@@ -84,6 +84,12 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
     if let Some(why) = cause::of_no_forecast(conclusions).filter(|_| !decision.is_met()) {
         return vec![Line::Prose(why)];
     }
+    // Batching would only hide a bug.
+    if node.runs.iter().flat_map(|record| &record.causes().0).any(|cause| cause.habit.is_bug())
+        && !decision.is_met()
+    {
+        return Vec::new();
+    }
     let invitation = match (decision.needs_batching(), decision.is_met()) {
         _ if conclusions.runs().spec.is_none() => return Vec::new(),
         (true, _) => "To pass, it needs fewer messages. To see what sending them in batches would give:",

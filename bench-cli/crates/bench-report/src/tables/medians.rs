@@ -42,7 +42,9 @@ pub(crate) fn medians(
             }
             cells.insert(model_column, above_model(curve.series(), row).unwrap_or_else(|| "–".to_owned()));
             cells.push(format!("{}/{}", row.point.ok, row.point.runs + row.other_failures));
-            cells.extend(row.verdicts.iter().map(marked_verdict));
+            cells.extend(
+                row.verdicts.iter().map(|verdict| marked_verdict(verdict, curve.series().is_forecast())),
+            );
             sheet.rows.push(cells);
         }
     }
@@ -69,6 +71,8 @@ fn measured_metrics(series: &[Series<'_>]) -> Vec<&'static MetricDef> {
     } else {
         metrics.retain(|metric| correct.iter().any(|run| metric.of(run).is_some()));
     }
+    // A batcher changes no body, so its bytes are not those of a node that batches.
+    metrics.retain(|metric| *metric != MetricDef::BYTES_PER_OP || !series.iter().all(Series::is_forecast));
     metrics
 }
 
@@ -89,8 +93,17 @@ pub(crate) fn verdict(verdict: &RowVerdict) -> String {
     }
 }
 
-fn marked_verdict(row: &RowVerdict) -> String {
-    if row.is_recommended { format!("{} {STAR}", verdict(row)) } else { verdict(row) }
+/// Like [`verdict`], but a forecast is never a pass.
+pub(crate) fn verdict_or_forecast(row: &RowVerdict, is_forecast: bool) -> String {
+    match row.judgement {
+        Judgement::Passed if is_forecast => "would pass".to_owned(),
+        _ => verdict(row),
+    }
+}
+
+fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
+    let verdict = verdict_or_forecast(row, is_forecast);
+    if row.is_recommended { format!("{verdict} {STAR}") } else { verdict }
 }
 
 /// Explains the star, if a row has one.

@@ -30,7 +30,9 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     for entry in entries {
         let mut row = vec![entry.sweep.to_owned(), entry.name.clone()];
         for metric in &metrics {
-            row.push(entry.median(metric).map_or_else(|| "–".to_owned(), |median| metric.show(median)));
+            let median =
+                entry.median(metric).filter(|_| *metric != MetricDef::BYTES_PER_OP || !is_forecast(entry));
+            row.push(median.map_or_else(|| "–".to_owned(), |median| metric.show(median)));
         }
         row.push(verdict(entry).unwrap_or_default());
         row.push(entry.partitioned.map_or("–", outcome).to_owned());
@@ -45,10 +47,27 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     sheet
 }
 
+/// Puts all `rankings` into one table. If there are several, a column tells them apart.
+pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
+    let entries = rankings.iter().flat_map(|ranking| ranking.entries.iter().cloned()).collect();
+    let mut sheet = sheet(&Ranking { title: String::new(), entries });
+    if rankings.iter().any(|ranking| !ranking.title.is_empty()) {
+        sheet.header.insert(sheet.numbers.end, "for".to_owned());
+        let titles =
+            rankings.iter().flat_map(|ranking| ranking.entries.iter().map(|_| ranking.title.clone()));
+        sheet.rows.iter_mut().zip(titles).for_each(|(row, title)| row.insert(sheet.numbers.end, title));
+    }
+    sheet
+}
+
+fn is_forecast(entry: &Entry<'_>) -> bool {
+    entry.runs.iter().any(|record| record.run.has_batcher())
+}
+
 fn verdict(entry: &Entry<'_>) -> Option<String> {
     match &entry.verdict {
         _ if entry.has_failed_elsewhere => Some(Verdict::Fail.label().to_owned()),
-        Some(verdict) => Some(medians::verdict(verdict)),
+        Some(verdict) => Some(medians::verdict_or_forecast(verdict, is_forecast(entry))),
         None => (!entry.is_eligible()).then(|| Verdict::Fail.label().to_owned()),
     }
 }

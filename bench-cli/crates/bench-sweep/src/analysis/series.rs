@@ -66,6 +66,12 @@ impl<'a> Series<'a> {
         axis.has_words(&runs).then(|| Series::group_named(&names, records))
     }
 
+    /// Returns whether its runs had a batcher in front of the node.
+    #[doc(hidden)]
+    pub fn is_forecast(&self) -> bool {
+        self.records.first().is_some_and(|record| record.run.has_batcher())
+    }
+
     /// Returns whether there are several series, but only one value on the horizontal axis. Such a sweep compares
     /// alternatives, and has no lines.
     #[doc(hidden)]

@@ -154,8 +154,10 @@ pub fn merge_reporting(
     latencies.rewrite(&records)?;
     csv.rewrite(&records)?;
     for part in &parts {
-        let earlier = SweepRuns::read_folder(&part.folder, Some(&part.spec), &[]);
-        if !earlier.failures().is_empty() {
+        // The rows tell whether a short run has only lacked time.
+        let rows = super::sweep::folder::records_in(&part.folder).unwrap_or_default();
+        let earlier = SweepRuns::read_folder(&part.folder, Some(&part.spec), &rows);
+        if earlier.failures().iter().any(|failure| !failure.attempt.is_row()) {
             ledger::inherit(out, &earlier, &part.folder)?;
         }
     }

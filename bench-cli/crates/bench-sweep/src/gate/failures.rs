@@ -77,7 +77,9 @@ impl<'a> GatedSweep<'a> {
                 format!("{} is unfinished, and has not measured the source as it is written", self.name);
             checks.doubt(missing, [self.with_flags("")]);
         }
+        let noted = checks.uncovered.len();
         self.note_uncovered(checks);
+        checks.other_failures.extend_from_slice(&checks.uncovered[noted..]);
         self.note_gaps(checks);
     }
 

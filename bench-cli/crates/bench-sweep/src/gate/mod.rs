@@ -71,6 +71,8 @@ struct Checks {
     doubt: Option<Doubt>,
     /// What does not decide the gate, such as `2 failed runs of the search`.
     uncovered: Vec<String>,
+    /// Those of them that are failures, which even an undecided gate names.
+    other_failures: Vec<String>,
 }
 
 impl Checks {
@@ -82,7 +84,16 @@ impl Checks {
     fn close(self, mut covered: Vec<String>) -> Gate {
         match self {
             Checks { failures, .. } if !failures.is_empty() => Gate::Fail(failures),
-            Checks { doubt: Some(doubt), .. } => Gate::Undecided(doubt),
+            Checks { doubt: Some(mut doubt), other_failures, .. } => {
+                if !other_failures.is_empty() {
+                    doubt.missing = format!(
+                        "{}, and the gate does not cover {}",
+                        doubt.missing,
+                        other_failures.join(" and ")
+                    );
+                }
+                Gate::Undecided(doubt)
+            }
             Checks { passed: 0, .. } => Gate::Undecided(Doubt {
                 missing: "no run has a value to check".to_owned(),
                 commands: Vec::new(),

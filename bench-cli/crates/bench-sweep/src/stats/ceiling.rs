@@ -29,8 +29,10 @@ pub(crate) fn allow_for_unseen_groups(
     groups: &[Option<SlowGroup>],
     ceilings: &mut [f64],
 ) {
-    let (both, single): (Vec<(usize, f64)>, Vec<(usize, f64)>) =
-        line.iter().partition(|(index, _)| groups[*index].as_ref().is_some_and(|group| group.has_faster));
+    let (both, single): (Vec<_>, Vec<_>) = line
+        .iter()
+        .copied()
+        .partition(|(index, _)| groups[*index].as_ref().is_some_and(|group| group.has_faster));
     for (index, timeout) in single {
         for &(neighbour, its_timeout) in &both {
             let ratio = timeout / its_timeout;

@@ -1,6 +1,7 @@
 //! Pairs each message between nodes with its reply, and with what came just before it.
 
 use std::borrow::Cow;
+use std::collections::VecDeque;
 use std::hash::Hasher as _;
 
 use bench_harness::address::{Address, NodeId};
@@ -61,7 +62,8 @@ struct Head<'a> {
 impl<'a> Exchanges<'a> {
     pub(super) fn new(journal: &'a Journal) -> Exchanges<'a> {
         let mut exchanges = Exchanges::default();
-        let mut open: FxHashMap<(Link, i128), usize> = FxHashMap::default();
+        // A node may repeat a request with the same `msg_id`, and gets a reply for each copy.
+        let mut open: FxHashMap<(Link, i128), VecDeque<usize>> = FxHashMap::default();
         let mut last_batch: FxHashMap<Link, u64> = FxHashMap::default();
         let mut delays = Vec::new();
         for (message, dest) in between_nodes(journal) {
@@ -74,14 +76,15 @@ impl<'a> Exchanges<'a> {
             delays.extend(message.delivered.map(|at| at.saturating_sub(message.sent)));
             let Ok(head) = serde_json::from_str::<Head<'_>>(&message.body) else { continue };
             // Some libraries write 0 where they mean none.
-            let request = head.in_reply_to.and_then(|id| open.remove(&((dest, message.src), id)));
+            let request =
+                head.in_reply_to.and_then(|id| open.get_mut(&((dest, message.src), id))?.pop_front());
             if request.is_some() || head.in_reply_to.is_some_and(|id| id != 0) {
                 exchanges.replies.entry(dest).or_default().extend(message.delivered);
                 request.into_iter().for_each(|index| exchanges.requests[index].answered = message.delivered);
                 continue;
             }
-            if let Some(id) = head.msg_id {
-                open.entry((link, id)).or_insert(exchanges.requests.len());
+            if let Some(id) = head.msg_id.filter(|_| message.delivered.is_some()) {
+                open.entry((link, id)).or_default().push_back(exchanges.requests.len());
             }
             exchanges.add_request(message, link, head);
         }

@@ -16,6 +16,7 @@ const REASONS: &[(&str, &str, &str)] = &[
         "does not search; use --time-limit for a run's length, --runs for more runs, or soak",
     ),
     ("test soak", "--out --name", "always stores its runs in ./store, as Maelstrom does; leave it out"),
+    ("test soak doctor tune", "--answer-only", "makes no listed runs after an answer; leave it out"),
     ("test soak", "--force --retry-failed", "always starts afresh; leave it out"),
     (
         "test soak",

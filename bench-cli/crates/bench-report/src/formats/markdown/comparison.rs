@@ -1,6 +1,7 @@
 //! The differences between sweeps in Markdown.
 
 use super::escape;
+use crate::plot::rename::{self, Rename};
 use crate::sentences::standings::Overview;
 use crate::tables::comparison::{Comparison, NUMBERS, Shown, cells};
 use crate::tables::ranking;
@@ -49,4 +50,14 @@ pub fn rankings(combined: &Combined<'_>) -> String {
         text.push_str(&super::list(&ranking::winners(&ranking)));
     }
     text
+}
+
+/// Formats one table for a post: each sweep at its answer, for each set of limits and each scenario.
+pub fn designs(combined: &Combined<'_>, renames: &[Rename]) -> String {
+    let rankings = combined.rankings();
+    let mut sheet = ranking::joined(&rankings);
+    for row in &mut sheet.rows {
+        row[..2].iter_mut().for_each(|cell| *cell = rename::name(renames, cell));
+    }
+    super::table(&sheet)
 }

@@ -48,7 +48,7 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
     let (all, shown) = (sheet.rows.len(), shown_rows(conclusions));
     sheet.rows = shown.iter().map(|&index| std::mem::take(&mut sheet.rows[index])).collect();
     columns::narrow(&mut sheet, width);
-    let rows = conclusions.curves().iter().flat_map(Curve::table_rows).filter(|row| row.is_listed);
+    let rows = conclusions.curves().iter().flat_map(Curve::table_rows);
     let mut caption = match Spread::of(rows.map(|row| row.point.ok as f64)) {
         Some(Spread { max: ..=1.0, .. }) => "Times are in ms.".to_owned(),
         Some(Spread { min, max, .. }) if min == max => {

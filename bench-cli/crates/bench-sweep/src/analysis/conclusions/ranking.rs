@@ -124,9 +124,13 @@ fn answer_entry<'a>(
     let recommendation = decision.recommendation();
     let candidate = recommendation.map(|answer| &answer.best).or_else(|| closest(decision))?;
     let failed = competitor.failure_with_partitions(candidate.run());
+    let configuration = match decision.as_it_is() {
+        Some(_) => "no batching".to_owned(),
+        None => candidate.assessed.configuration(),
+    };
     Some(Entry {
         sweep: competitor.sweep,
-        name: competitor.name(candidate.assessed.configuration(), field),
+        name: competitor.name(configuration, field),
         runs: candidate.shown_runs().to_vec(),
         verdict: Some(RowVerdict::new(candidate, decision)),
         partitioned: failed.or_else(|| Some(recommendation?.partitioned.as_ref()?.record)),

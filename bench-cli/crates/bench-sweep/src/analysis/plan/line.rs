@@ -91,8 +91,14 @@ impl Sample<'_> {
             && bounds.all(|(metric, limit)| self.value(metric).is_some_and(|value| value < limit))
     }
 
-    /// Returns whether the node repeats so many requests behind its batcher that even a short run is slow.
+    /// Returns whether the node's clients wait for its batcher, or it repeats so many requests that even a short run is slow.
     pub(super) fn is_swamped(&self) -> bool {
+        if self.record.run.has_batcher()
+            && self.length.is_some()
+            && self.record.causes().of(Habit::ClientWaits).is_some()
+        {
+            return true;
+        }
         let is_slow = |length: Length| {
             self.record.measured.duration > (length.operations + length.recovery).mul_f64(1.5)
         };

@@ -447,10 +447,7 @@ impl<'a> Planner<'a> {
     /// Measures the values of the source, if the grid lacks them.
     fn as_written(&self) -> Result<(), Halt> {
         let Question { spec, can_search, .. } = self.question;
-        if self.question.written.is_empty()
-            || !can_search
-            || !self.has_follow_up()
-            || !self.sweep.grid().iter().any(RunRecord::is_ok)
+        if self.question.written.is_empty() || !can_search || !self.sweep.grid().iter().any(RunRecord::is_ok)
         {
             return Ok(());
         }

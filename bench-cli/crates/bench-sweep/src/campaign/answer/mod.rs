@@ -101,7 +101,11 @@ pub fn run(
                 narrator.on(Event::Warned(&format!(
                     "warning: the runs beside the listed values have ended early: {error:#}"
                 )))?;
-                return run(&Question { limits: Vec::new(), ..question.clone() }, options, narrator);
+                return run(
+                    &Question { limits: Vec::new(), written: Vec::new(), ..question.clone() },
+                    options,
+                    narrator,
+                );
             }
             ended => ended?,
         };

@@ -222,6 +222,7 @@ impl Reader<'_> {
             Origin::read(self.directory).ok().flatten().is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
+            || spec.run_count() > crate::campaign::sweep::MAX_RUNS
             || runs.gaps.search == Some(Searcher::Tune)
             || runs.grid().iter().any(|row| row.run.repetition > spec.grid.repetitions);
         if is_shard || is_search || runs.design.tree4 || runs.gaps.abridged.is_some() {

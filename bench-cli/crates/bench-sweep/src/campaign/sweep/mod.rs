@@ -158,7 +158,7 @@ pub struct CannotResume(pub PathBuf);
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-const MAX_RUNS: usize = 1_000_000;
+pub(crate) const MAX_RUNS: usize = 1_000_000;
 
 /// Checks that a sweep can be executed, without starting anything.
 ///

@@ -100,6 +100,17 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         let constant = all.iter_mut().filter(|column| column.is_timer() && !column.varies(rows));
         constant.for_each(|column| column.role = Role::Aside);
     }
+    // Our own tables have a limit as the heading of their verdicts.
+    for column in all.iter_mut().filter(|column| column.role.is_metric()) {
+        let is_verdict = |cell: &str| {
+            ["passed", "would pass", "missed", "undecided", "failed"]
+                .iter()
+                .any(|word| cell.starts_with(word))
+        };
+        if rows.iter().all(|row| is_verdict(row.cell(column.index))) {
+            column.role = Role::Aside;
+        }
+    }
     // Whatever its heading, a column that calls a run invalid is a verdict.
     for column in all.iter_mut().filter(|column| matches!(column.role, Role::Aside | Role::Other)) {
         if rows.iter().any(|row| is_verdict_of_failure(row.cell(column.index)))
