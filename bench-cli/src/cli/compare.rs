@@ -10,7 +10,7 @@ use bench_report::plot;
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
 use bench_report::sentences::standings::{Overview, Unfinished};
-use bench_report::sentences::{bytes, failures, slopes};
+use bench_report::sentences::{bytes, failures, slopes, unfinished};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
 use bench_sweep::analysis::compare::{
@@ -19,7 +19,7 @@ use bench_sweep::analysis::compare::{
 use bench_sweep::analysis::conclude;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Conclusions, FitRange, MetricDef};
-use bench_sweep::analysis::{Series, View, Warning, names};
+use bench_sweep::analysis::{Series, SweepRuns, View, Warning, names};
 use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
@@ -154,28 +154,26 @@ impl Outcome {
     }
 }
 
-/// Names each sweep's failed attempts, and what it lacks beside its listed runs.
-fn failures_and_gaps(Sweeps { stored, labels, runs, .. }: &Sweeps, limits: &[Limits]) -> Vec<String> {
+/// Names each sweep's failed attempts.
+fn failed_attempts(Sweeps { stored, labels, runs, .. }: &Sweeps) -> Vec<String> {
     let mut sentences = Vec::new();
     for ((label, runs), sweep) in labels.iter().zip(runs).zip(stored) {
         sentences.extend(failures::in_short(label, &sweep.csv.with_file_name(""), runs));
-        if runs.gaps.grid.is_none() {
-            sentences.extend(bench_report::sentences::unfinished::sentence(
-                label,
-                &conclude(runs, View::new(limits)),
-            ));
-        }
     }
     sentences
 }
 
+/// Says what each chosen sweep lacks.
+fn gaps(all: &Sweeps, limits: &[Limits], is_chosen: fn(&SweepRuns) -> bool) -> Vec<String> {
+    let sweeps = all.labels.iter().zip(&all.runs).filter(|(_, runs)| is_chosen(runs));
+    sweeps
+        .filter_map(|(label, runs)| unfinished::sentence(label, &conclude(runs, View::new(limits))))
+        .collect()
+}
+
 /// Lists what a table of the sweeps' answers does not show.
 pub(super) fn caveats(all: &Sweeps, limits: &[Limits]) -> Vec<String> {
-    let mut caveats = failures_and_gaps(all, limits);
-    for (label, runs) in all.labels.iter().zip(&all.runs).filter(|(_, runs)| runs.gaps.grid.is_some()) {
-        caveats
-            .extend(bench_report::sentences::unfinished::sentence(label, &conclude(runs, View::new(limits))));
-    }
+    let mut caveats = [failed_attempts(all), gaps(all, limits, |_| true)].concat();
     caveats.extend(Warning::mixed_engines(all.records()).map(|warning| warning.to_string()));
     caveats
 }
@@ -237,7 +235,8 @@ pub(super) fn report(
             (true, None) => {
                 bail!("{why}\nbench-cli plot draws any sweeps together, without a test of significance")
             }
-            (true, Some(_)) => errln!("note: no test of significance; {why}"),
+            (true, Some(_)) if args.all => errln!("note: no test of significance; {why}"),
+            (true, Some(_)) => {}
             (false, _) => errln!("warning: {why}"),
         }
     }
@@ -274,7 +273,9 @@ pub(super) fn report(
     let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
     let mut failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
-    failed.extend(failures_and_gaps(all, &limits));
+    failed.extend(failed_attempts(all));
+    // The overview names a sweep that lacks listed runs.
+    failed.extend(gaps(all, &limits, |runs| runs.gaps.grid.is_none()));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
     let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };

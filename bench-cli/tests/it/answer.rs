@@ -60,7 +60,7 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
         assert!(unwrapped(&says(&place, command, 0, "best.patch")).contains(answer), "{command}");
     }
     assert_eq!(records(&place.path("out/answer/search/check-1")), fresh);
-    assert!(fs::read_to_string(place.path("fit.svg")).unwrap().contains("run of the search"));
+    assert!(fs::read_to_string(place.path("fit.svg")).unwrap().contains(">not fitted<"));
 
     says(
         &place,

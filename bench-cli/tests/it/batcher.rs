@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixture_node, records};
+use crate::common::{Place, fixture_node, records, stdout};
 use crate::source::says;
 
 const SMALL: &str = "--engine simulated --seed 1 --rate 30 --time-limit 2 --recovery 3 --no-plots --runs 2";
@@ -40,6 +40,8 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         &said,
         &["as it is written, the node misses the limit on msgs/op by", "makes 2 hops", forecast],
     );
+    let last_screen = &said[..said.find("FAILED").unwrap()];
+    assert!(last_screen.split_whitespace().count() <= 200, "{last_screen}");
     assert!(!said.contains("git apply") && !place.path("out/best.patch").exists(), "{said}");
     assert!(records(&place.path("out")).iter().all(|record| !record.run.has_batcher()));
     let batched = records(&place.path("out/answer/batcher"));
@@ -48,6 +50,15 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         assert_says(
             &fs::read_to_string(place.path("out").join(report)).unwrap(),
             &["Forecast with a batcher"],
+        );
+    }
+
+    for plot in ["latency-fit", "msgs-per-op", "frontier"] {
+        says(&place, &format!("plot out --plot {plot} -o {plot}.svg"), 0, "drew");
+        let svg = fs::read_to_string(place.path(&format!("{plot}.svg"))).unwrap();
+        assert!(
+            svg.contains("(forecast)") && svg.contains(">no batching") && !svg.contains("node count"),
+            "{plot}"
         );
     }
 
@@ -63,6 +74,13 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         "batching would pass",
     );
     assert!(!says(&place, "plot out batched -o both.svg", 0, " with a batcher").contains('→'));
+    let designs =
+        place.bench(&["plot", "out", "batched", "--format", "markdown", "-o", "both.svg"]).output().unwrap();
+    let designs = stdout(&designs);
+    assert!(designs.lines().count() == 4 && designs.contains("| no batching |"), "{designs}");
+    assert!(fs::read_to_string(place.path("both.svg")).unwrap().contains(">no batching: "));
+    fs::write(place.path("designs.md"), designs).unwrap();
+    says(&place, "plot designs.md -o designs.svg", 0, "\"timeout\" as batch timeout");
     says(&place, &format!("{sweep} --force --batch-timeout none"), 3, "sweep --spec out --batcher");
     assert!(!place.path("out/answer/batcher").exists());
 }
@@ -75,11 +93,11 @@ fn the_line_of_a_forecast_has_three_timeouts() {
     let place = forwarder("", "");
     let limits = "--max-msgs-per-op 0.45 --max-latency 180ms";
     let sweep = format!("sweep --source . {SMALL} --node-count 2 {limits} --out out");
-    says(&place, &sweep, 0, "with a batcher in front");
+    says(&place, &sweep, 0, "if your node batched");
     let batched = records(&place.path("out/answer/batcher"));
     let timeouts: BTreeSet<u64> = batched.iter().filter_map(|record| record.run.batch_timeout_ms()).collect();
     assert!(timeouts.len() == 3 && timeouts.iter().all(|ms| *ms < 300), "{timeouts:?}");
-    assert!(!says(&place, &sweep, 0, "with a batcher in front").contains("unfinished"));
+    assert!(!says(&place, &sweep, 0, "if your node batched").contains("unfinished"));
     assert_eq!(records(&place.path("out/answer/batcher")), batched);
 }
 
@@ -94,7 +112,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
     assert_says(&passing, &["as it is written, the node passes", "To see what batching would save"]);
     let far = "--node-count 9 --latency 300 --recovery 3 --max-msgs-per-op 1 --max-latency 500ms";
     let slow = says(&place, &sweep(far), 0, "Forecast for a tree");
-    assert_says(&slow, &["It needs fewer hops", "build a tree with four children"]);
+    assert_says(&slow, &["It needs fewer hops", "a tree with four children for each node"]);
     assert!(!place.path("out/answer/batcher").exists());
     assert_eq!(records(&place.path("out/answer/tree4")).len(), 2);
     for no_advice in ["--topology grid", "--batch-timeout none"] {
@@ -123,11 +141,14 @@ fn a_retry_timer_is_varied_like_any_other() {
         format!("sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out");
     let said = says(&place, &sweep, 0, "git apply");
     assert_says(&said, &["RESEND_SECONDS", "at 400 ms passes"]);
+    let too_short = sweep.replace("400", "50,400").replace("--out out", "--latency 100 --out short");
+    let said = says(&place, &too_short.replace("per-op 4", "per-op 0.1"), 0, "no ");
+    assert_says(&said, &["a round trip takes 200 ms", "That wait is set at node.py:"]);
     assert!(!said.contains("delays no value"), "two timeouts are too few to show that: {said}");
 
     let test = "test -w broadcast --source . --node-count 2 --latency 10 --rate 20 --time-limit 1 --recovery 2 --no-plots";
     let said = says(&place, &format!("{test} --batcher --batch-timeout 200"), 0, "WARN");
-    assert_says(&said, &["That is their retry timeout, not the cost of batching"]);
+    assert_says(&said, &["are sent again while their answers wait in the batcher"]);
 }
 
 #[test]

@@ -14,12 +14,21 @@ use bench_test::{errln, out};
 
 use super::{artifacts, invocation, width};
 
+const MAIN_PATCH: &str = "best.patch";
+
 /// Pairs the name of each recommendation's patch with the stored patch of its configuration.
 fn patches<'c>(conclusions: &'c Conclusions<'_>, folder: &Path) -> Vec<(&'c str, PathBuf)> {
     let recommended = conclusions.decisions().filter_map(|(_, decision)| decision.recommendation());
-    recommended
-        .filter_map(|best| Some((best.patch.as_deref()?, answer::patch_file(folder, best.run()))))
-        .collect()
+    let mut patches = Vec::new();
+    for best in recommended {
+        let Some(name) = best.patch.as_deref() else { continue };
+        let stored = answer::patch_file(folder, best.run());
+        if best.has_main_patch && name != MAIN_PATCH {
+            patches.push((MAIN_PATCH, stored.clone()));
+        }
+        patches.push((name, stored));
+    }
+    patches
 }
 
 /// Replaces the patches in `folder` with those of `conclusions`.

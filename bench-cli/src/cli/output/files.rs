@@ -88,7 +88,7 @@ pub fn write_all(
         artifacts::remove_plots(&outputs.folder)?;
         Vec::new()
     } else if records.iter().any(RunRecord::is_ok) {
-        let figures = Figures::new(conclusions.with_lines(), Page::SCREEN, &[])?;
+        let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
         outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat())
     } else {
         Vec::new()

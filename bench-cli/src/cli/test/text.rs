@@ -269,8 +269,11 @@ fn print_challenge_notes(report: &RunReport) {
 pub(super) fn unchecked_demand(report: &RunReport) -> Option<String> {
     let (challenge, _) = report.case.challenge?;
     (report.verdict == Verdict::Passed && challenge.demands_partitions()).then(|| {
-        let command = report.case.soak_command(&invocation::program());
-        format!("The challenge also demands that no value is lost in a partition. To check that: {command}")
+        let check = match soak_advice(report) {
+            Some(_) => "The search for races checks that too.".to_owned(),
+            None => format!("To check that: {}", report.case.soak_command(&invocation::program())),
+        };
+        format!("The challenge also demands that no value is lost in a partition. {check}")
     })
 }
 

@@ -52,6 +52,30 @@ fn links_lead_to_files() {
     assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
 }
 
+/// Returns the anchor that GitHub gives a heading.
+fn anchor(heading: &str) -> String {
+    let title = heading.trim_start_matches('#').trim().to_lowercase();
+    title.replace(|letter: char| !letter.is_alphanumeric() && !" -_".contains(letter), "").replace(' ', "-")
+}
+
+#[test]
+fn links_lead_to_headings() {
+    let mut broken = Vec::new();
+    for (path, text) in documents() {
+        for (target, _) in text.split("](").skip(1).filter_map(|rest| rest.split_once(')')) {
+            let Some((file, wanted)) = target.split_once('#').filter(|_| !target.contains("://")) else {
+                continue;
+            };
+            let page = if file.is_empty() { path.clone() } else { path.with_file_name(file) };
+            let page = fs::read_to_string(page).unwrap_or_default();
+            if !page.lines().any(|line| line.starts_with('#') && anchor(line) == wanted) {
+                broken.push(format!("{}: {target}", path.display()));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
+}
+
 #[test]
 fn named_source_files_exist() {
     let (sources, mut missing) = (source_tree(), Vec::new());

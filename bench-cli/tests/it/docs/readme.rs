@@ -19,6 +19,25 @@ const NOT_RUN: [(&str, &str); 3] = [
     ("cargo install", "it builds and installs; the test has the built program on its PATH"),
 ];
 
+/// Limits for a cluster of three nodes, which stand in for the challenges of a sweep. Those would take minutes without
+/// optimisation.
+const SMALLER: [(&str, &str); 2] = [
+    ("--challenge 3e", "--max-msgs-per-op 1 --max-latency 850ms"),
+    ("--challenge 3d,3e", "--max-msgs-per-op 1.5 --max-latency 400ms"),
+];
+const SMALL_CLUSTER: &str =
+    "--node-count 3 --rate 50 --time-limit 2s --recovery 2s --batch-timeout 100,400 --seed 1 --no-plots";
+
+fn in_small(command: &str) -> String {
+    let mut small = command.to_owned();
+    if command.starts_with("bench-cli sweep") {
+        for (challenge, limits) in SMALLER {
+            small = small.replace(challenge, &format!("{limits} {SMALL_CLUSTER}"));
+        }
+    }
+    small
+}
+
 fn read(page: &str) -> String {
     fs::read_to_string(repository().join(page)).unwrap()
 }
@@ -117,7 +136,7 @@ fn run_examples(page: &str) {
                 continue;
             }
             let mut shell = Command::new("sh");
-            shell.args(["-c", command]).current_dir(folder.path());
+            shell.args(["-c", &in_small(command)]).current_dir(folder.path());
             let output = shell.env("PATH", &path).env_remove("MAELSTROM").output().unwrap();
             let said = stdout(&output) + &stderr(&output);
             let status =

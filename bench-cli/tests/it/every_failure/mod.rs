@@ -62,9 +62,7 @@ impl Case {
         // Otherwise a changed sentence would make all checks pass.
         let terminal = case.baseline.terminal();
         assert_eq!(terminal.recommended().len(), 1 + usize::from(follows_topology), "{}", terminal.text);
-        // The line of a forecast has single runs, which pass nothing.
-        let has_other_passes = terminal.passed().len() > terminal.recommended().len();
-        assert_eq!(has_other_passes, has_timer, "{}", terminal.text);
+        assert!(terminal.passed().len() > terminal.recommended().len(), "{}", terminal.text);
         assert!(!terminal.text.contains("unfinished"), "{}", terminal.text);
         case
     }

@@ -26,8 +26,15 @@ fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
     assert!(whole.matches("linear from 400 ms on").count() == 1 && !whole.contains("fitted on"), "{whole}");
+    let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
+    for text in [
+        fs::read_to_string(place.path("whole.svg")).unwrap(),
+        compared.split_whitespace().collect::<Vec<_>>().join(" "),
+    ] {
+        assert!(text.contains("linear from 400 ms on"), "{text}");
+    }
     let verbose = stdout(&place.bench(&["plot", "out", "-o", "whole.svg", "-v"]).output().unwrap());
-    assert!(verbose.contains("ms: measured "), "{verbose}");
+    assert!(verbose.contains("ms: mean "), "{verbose}");
     let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
     for text in ["max = (2.000 ± 0.012) · timeout + (1 ± 5) ms", "fitted on 200–500 ms"] {

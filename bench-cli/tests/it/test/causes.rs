@@ -27,6 +27,8 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
         ("silent", "", Habit::SendsNothing, "sent each other nothing"),
         ("downwards", "--strict", Habit::SendsOneWay, "only one way"),
         ("ring", "--nemesis partition --nemesis-interval 1", Habit::OmitsValue, "send it again until"),
+        ("chatty", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
+        ("forgetful", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
         ("deaf", "--max-msgs-per-op 3", Habit::NeverAnswers, "`copy` has a msg_id but is never answered"),
         ("hasty", "--max-msgs-per-op 3", Habit::RepeatsEarly, "a round trip takes 200 ms"),
         ("singles", "--max-msgs-per-op 1", Habit::SendsOneByOne, "one value in each message"),
@@ -46,7 +48,7 @@ fn an_odd_but_correct_node_gets_none() {
     if !has(Tool::Python) {
         return;
     }
-    for node in ["ring", "state", "batches", "sleepy"] {
+    for node in ["ring", "state", "batches", "sleepy", "thrice", "patient"] {
         let (habits, said) = run(node, "--max-msgs-per-op 0.01 --max-latency 1ms");
         assert!(habits.is_empty() && said.contains("failed"), "{node}: {habits:?}\n{said}");
     }

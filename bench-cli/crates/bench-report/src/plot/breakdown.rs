@@ -4,6 +4,7 @@ use anyhow::ensure;
 use bench_harness::plural::count;
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::breakdown::Breakdown;
+use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::record::Quantile;
 use bench_test::spacing::evenly_spaced;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
@@ -19,7 +20,7 @@ use super::side_by_side::Columns;
 use super::style::{Colour, INK, LIGHT, Look, MUTED, WHITE};
 
 /// The size of each chart in pixels.
-const CHART: (i32, i32) = (736, 300);
+const CHART: (i32, i32) = (layout::COLUMN - axes::LEFT, 280);
 const MAX_SERIES: usize = 6;
 const MAX_BARS: usize = 12;
 const NETWORK: Colour = LIGHT;
@@ -93,7 +94,11 @@ fn panels<'a>(series: &'a [Series<'a>]) -> Vec<Panel<'a>> {
     } else {
         let panel = |one: &'a Series<'a>| {
             let bars = bars(one);
-            let x = Axis::words(bars.iter().map(|(bar, _)| bar.x.to_string())).titled(one.axis_title());
+            let x = if one.is_as_it_is() {
+                Axis::words([NO_BATCHING.to_owned()])
+            } else {
+                Axis::words(bars.iter().map(|(bar, _)| bar.x.to_string())).titled(one.axis_title())
+            };
             Panel { title: &one.name, x, bars }
         };
         series.iter().map(panel).collect()

@@ -46,7 +46,7 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let per_row = if page.width().is_some() { 1 } else { panels.len().min(MAX_COLUMNS) };
     let columns = per_row as i32;
     let screen = columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN;
-    let width = layout::width(page, screen.max(layout::FOOTER_WIDTH));
+    let width = layout::width(page, screen.max(layout::COLUMN));
     let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
     let chart = (chart, layout::height(page, chart, CHART.1));
     let entry = |curve: &CumulativeCurve<'_>| Entry::new(Symbol::Line(curve.look), &curve.label);
@@ -107,7 +107,7 @@ impl<'a> DistributionPanel<'a> {
                     .filter_map(bench_sweep::record::RunRecord::stable_distribution)
                     .collect();
                 Some(CumulativeCurve {
-                    label: point.label.clone(),
+                    label: series.label(series.at(point.x).next()?),
                     look: look(0, 1),
                     percentiles: medians(&runs)?,
                     recommended: Recommended::at(recommended, series, Some(point.x)),

@@ -11,6 +11,7 @@ use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
 use bench_test::options::usage::UsageError;
 
+use super::levels::Levels;
 use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
@@ -32,21 +33,30 @@ pub struct Figures<'c, 'a> {
     on_words: Option<Vec<Series<'a>>>,
     /// `series` with the runs that followed the grid.
     extended: Vec<Series<'a>>,
+    /// The node as it is written, if `series` are its forecast.
+    as_written: Vec<Series<'a>>,
     recommended: Vec<Recommended>,
     page: Page,
 }
 
 impl<'c, 'a> Figures<'c, 'a> {
+    /// Prepares a sweep, or its forecast if only that has lines.
+    ///
     /// # Errors
     /// If a rename has no effect, or two series would get the same name.
     pub fn new(
-        conclusions: &'c Conclusions<'a>,
+        sweep: &'c Conclusions<'a>,
         page: Page,
         renames: &[Rename],
     ) -> Result<Figures<'c, 'a>, UsageError> {
-        let (mut series, mut on_words) =
-            (conclusions.series().to_vec(), conclusions.on_words().map(<[_]>::to_vec));
+        let conclusions = sweep.with_lines();
+        let mut series = conclusions.series().to_vec();
+        let mut on_words = conclusions.on_words().map(<[_]>::to_vec);
+        if !std::ptr::eq(conclusions, sweep) {
+            series.extend_from_slice(sweep.series());
+        }
         rename::apply(renames, &mut series)?;
+        let as_written = series.split_off(conclusions.series().len());
         if let Some(series) = on_words.as_mut() {
             // A rename of one of the words has no effect here, and is valid all the same.
             renames.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
@@ -55,7 +65,16 @@ impl<'c, 'a> Figures<'c, 'a> {
         let curves = conclusions.curves().to_vec();
         let extended = extend(&series, &curves);
         let recommended = Recommended::from_conclusions(conclusions, &extended);
-        Ok(Figures { limits: conclusions.limits(), curves, series, extended, on_words, recommended, page })
+        Ok(Figures {
+            limits: conclusions.limits(),
+            curves,
+            series,
+            extended,
+            as_written,
+            on_words,
+            recommended,
+            page,
+        })
     }
 
     /// Prepares several sweeps, whose series are named as by [`rename::across_sweeps`].
@@ -91,6 +110,7 @@ impl<'c, 'a> Figures<'c, 'a> {
             curves,
             extended,
             series,
+            as_written: Vec::new(),
             on_words: on_words.transpose()?,
             recommended,
             page,
@@ -100,7 +120,8 @@ impl<'c, 'a> Figures<'c, 'a> {
     /// Draws the overview of the sweeps from which these figures were prepared: every metric against their axis. If
     /// they share none, draws the frontier, which needs none.
     pub fn draw_comparison(&self, combined: &Combined<'_>) -> anyhow::Result<String> {
-        match Series::share_axis(&self.series) {
+        let (_, on_axis) = Levels::split(&self.series);
+        match Series::share_axis(&on_axis) && !on_axis.iter().all(Series::is_as_it_is) {
             true => overlay::render(Content { series: &self.extended, ..self.content() }, combined.sweeps()),
             false => self.draw(FRONTIER),
         }
@@ -110,6 +131,7 @@ impl<'c, 'a> Figures<'c, 'a> {
     pub fn draw(&self, name: &str) -> anyhow::Result<String> {
         let (_, _, draw) =
             PLOTS.iter().find(|plot| plot.0 == name).with_context(|| format!("there is no plot {name}"))?;
+        let with_written = [&self.extended[..], &self.as_written].concat();
         let content = match &self.on_words {
             // Alternatives are side by side anyway, with their stars.
             Some(series)
@@ -118,28 +140,24 @@ impl<'c, 'a> Figures<'c, 'a> {
             {
                 Content { series, recommended: &[], ..self.content() }
             }
-            _ if [MESSAGES, BYTES, FRONTIER, DISTRIBUTION, HEAT_MAP].contains(&name) => {
+            _ if [MESSAGES, FRONTIER].contains(&name) => Content { series: &with_written, ..self.content() },
+            _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => {
                 Content { series: &self.extended, ..self.content() }
             }
             _ => self.content(),
         };
         match name {
             LATENCY_FIT if self.on_words.is_none() => {
-                let (series, curves) = self.with_timeouts();
-                latency::render(Content { series: &series, ..content }, &curves)
+                let (levels, _) = Levels::split(&[&self.series[..], &self.as_written].concat());
+                let with_curves = self.series.iter().cloned().zip(self.curves.iter().cloned());
+                let (series, curves): (Vec<_>, Vec<_>) =
+                    with_curves.filter(|(series, _)| !levels.contains(series)).unzip();
+                latency::render(Content { series: &series, ..content }, &curves, &levels)
             }
-            LATENCY_FIT => latency::render(content, &self.curves),
+            LATENCY_FIT => latency::render(content, &self.curves, &Levels::default()),
             HEAT_MAP => heat_map::render(content, &self.curves),
             _ => draw(content),
         }
-    }
-
-    /// Leaves out the designs without batching, which have no place on the axis of the others.
-    fn with_timeouts(&self) -> (Vec<Series<'a>>, Vec<Curve<'a>>) {
-        let has_timeouts =
-            self.series.iter().any(|one| one.axis == Parameter::BatchTimeout && !one.is_as_it_is());
-        let all = self.series.iter().cloned().zip(self.curves.iter().cloned());
-        all.filter(|(one, _)| !has_timeouts || !one.is_as_it_is()).unzip()
     }
 
     /// Returns the name of the main plot: that of the latencies, unless a table has none.
@@ -184,7 +202,7 @@ impl<'c, 'a> Figures<'c, 'a> {
             pictures.push(Picture {
                 name,
                 caption,
-                svg: latency::render(Content { series, ..self.content() }, curve)?,
+                svg: latency::render(Content { series, ..self.content() }, curve, &Levels::default())?,
             });
         }
         Ok(pictures)
@@ -203,7 +221,7 @@ impl<'c, 'a> Figures<'c, 'a> {
         match name {
             LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
             MESSAGES => !lacks_messages,
-            BYTES => messages::has_bytes(&self.series) && !self.series.iter().all(Series::is_forecast),
+            BYTES => messages::has_bytes(&self.series),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
             DISTRIBUTION if is_imported => records().any(|record| record.stable_distribution().is_some()),
             EFFECTS => Parameter::varying(runs()).len() > 1,

@@ -13,7 +13,7 @@ use super::verdicts;
 /// Pixels from the left edge of a legend to its text.
 pub(super) const INDENT: i32 = 52;
 
-/// One row of the legend. The legend is drawn above the chart, where it cannot cover a point.
+/// One row of the legend. The legend is drawn outside the chart, where it cannot cover a point.
 pub(super) struct KeyRow {
     symbol: Option<KeySymbol>,
     text: String,
@@ -39,7 +39,7 @@ impl KeyRow {
 
     /// Lays out an entry within `width` pixels, on one row if it fits.
     pub(super) fn wrapped(symbol: Option<KeySymbol>, text: &str, remark: &str, width: i32) -> Vec<KeyRow> {
-        KeyRow::table(&[regular(14)], &[(symbol, text, remark)], width)
+        KeyRow::table(&[regular(15)], &[(symbol, text, remark)], width)
     }
 
     /// Lays out short entries on as few rows as `width` allows.
@@ -57,7 +57,8 @@ impl KeyRow {
                     rows.push(row);
                 }
             }
-            offset += own + INDENT + KeyRow::GAP;
+            // A symbol must be nearer to its own text than to the one before.
+            offset += own + INDENT + 3 * KeyRow::GAP;
         }
         rows
     }

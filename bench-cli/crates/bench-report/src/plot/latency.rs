@@ -12,6 +12,7 @@ use super::chart::Chart;
 use super::key::{INDENT, KeyRow, KeySymbol};
 use super::layout::{self, Layout, MARGIN};
 
+use super::levels::Levels;
 use super::limits::LimitLine;
 use super::page::Page;
 use super::recommended::{self, Recommended};
@@ -20,7 +21,7 @@ use super::shapes::{self, Point};
 use super::side_by_side;
 use super::style::{self, INK, Look};
 use super::verdicts::Strip;
-use crate::sentences::equation::{constant, equation, fitted_range};
+use crate::sentences::equation::{constant, equation, range_of_lines};
 use bench_harness::plural::count;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
@@ -38,10 +39,7 @@ const DASH: (i32, i32) = (5, 4);
 const MAX_COLUMNS: usize = 3;
 /// The height of one row of the legend, in pixels.
 const LEGEND_ROW: i32 = 23;
-const CHART_HEIGHT: i32 = 400;
-/// The width of a panel in pixels if it is the only one. Several panels use `NARROW_PANEL` instead.
-const WIDE_PANEL: i32 = 800;
-const NARROW_PANEL: i32 = 560;
+const CHART_HEIGHT: i32 = 420;
 /// Pixels to the right of a chart, for the end of its last label.
 const CHART_RIGHT: i32 = 10;
 /// Pixels between two rows of panels.
@@ -54,7 +52,11 @@ const MAX_LIMIT_FACTOR: f64 = 1.25;
 ///
 /// # Errors
 /// If no run is ok.
-pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Result<String> {
+pub(crate) fn render(
+    content: Content<'_>,
+    curves: &[Curve<'_>],
+    levels: &Levels<'_>,
+) -> anyhow::Result<String> {
     let Content { series, limits, recommended, page } = content;
     if side_by_side::applies(series) {
         return side_by_side::draw(
@@ -73,17 +75,12 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
     let latency = Series::latency_name(series);
     let title = format!("Latency against {words}");
     let max_points = runs::points_per_group(panels.len() * QUANTILES.len());
-    let (x, y, limits, above) = axes_around(&panels, limits);
+    let (x, y, limits, above) = axes_around(&panels, limits, levels);
     let layout = Layout {
         page,
         title: &title,
         subtitle: &[
             "Points are runs. Lines are least squares; bands and ± are 95 % confidence.",
-            if panels.iter().flat_map(|panel| &panel.curves).any(|curve| !curve.dashed().is_empty()) {
-                "Dashes mark where a line is over 10 % off the runs."
-            } else {
-                ""
-            },
             if x.is_logarithmic() { "The logarithmic axis makes straight lines look curved." } else { "" },
             runs::thinning_notice(
                 panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
@@ -95,13 +92,16 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
     let per_row = if page.width().is_some() { 1 } else { MAX_COLUMNS };
     let columns = panels.len().min(per_row) as i32;
     let rows = panels.len().div_ceil(per_row) as i32;
-    let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
+    let width = layout::width(page, layout::COLUMN);
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    let keys: Vec<Vec<KeyRow>> =
-        panels.iter().map(|panel| panel.key(recommended, &above, (width - INDENT, page))).collect();
-    let legend = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
+    let equations: Vec<Vec<KeyRow>> =
+        panels.iter().map(|panel| panel.equations(width - INDENT, page)).collect();
+    let symbols: Vec<Vec<KeyRow>> =
+        panels.iter().map(|panel| panel.symbols(recommended, &above, width - INDENT)).collect();
+    let legend = height_of(&equations) + 3 * LEGEND_ROW / 2;
     let strip = panels[0].strip.height();
-    let height = legend + chart_height + strip + axes::BELOW;
+    let above_symbols = legend + chart_height + strip + axes::BELOW;
+    let height = above_symbols + height_of(&symbols);
     let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
     ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
     Ok(layout.draw(size, |canvas, top| {
@@ -111,8 +111,11 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
             // The panels of a row share a vertical axis, so one title is enough.
             let y = if column == 0 { y.clone().titled(format!("{latency} (ms)")) } else { y.clone() };
             canvas.write((left, top + 12), &panel.title, bold(16), INK);
-            for (line, row) in (1..).zip(&keys[index]) {
+            for (line, row) in (1..).zip(&equations[index]) {
                 row.draw(canvas, (left, top + 14 + line * LEGEND_ROW));
+            }
+            for (line, row) in (0..).zip(&symbols[index]) {
+                row.draw(canvas, (left, top + above_symbols + LEGEND_ROW / 2 + line * LEGEND_ROW));
             }
             let axes = Axes {
                 left: left + axes::LEFT,
@@ -137,11 +140,17 @@ pub(crate) fn render(content: Content<'_>, curves: &[Curve<'_>]) -> anyhow::Resu
     }))
 }
 
-/// Returns x and y axes that cover 0 and every run. Also returns two lists of latency limits: those
+/// Returns the pixels that the longest of the panels' `keys` needs.
+fn height_of(keys: &[Vec<KeyRow>]) -> i32 {
+    keys.iter().map(Vec::len).max().unwrap_or_default() as i32 * LEGEND_ROW
+}
+
+/// Returns x and y axes that cover 0 and every run. Also returns two lists of limits and levels: those
 /// that fit on the y axis, and those too high to draw.
 fn axes_around(
     panels: &[LatencyPanel<'_>],
     limits: &[Limits],
+    levels: &Levels<'_>,
 ) -> (Axis, Axis, Vec<LimitLine>, Vec<LimitLine>) {
     let runs = || {
         panels
@@ -151,10 +160,14 @@ fn axes_around(
     };
 
     let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
-    let lines = [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)]
-        .into_iter()
-        .flat_map(|(metric, quantile)| LimitLine::all(limits, metric, style::of(quantile).colour));
-    let (near, above): (Vec<_>, Vec<_>) = lines.partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
+    let mut lines = Vec::new();
+    for (metric, quantile) in [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)] {
+        let colour = style::of(quantile).colour;
+        lines.extend(LimitLine::all(limits, metric, colour));
+        lines.extend(levels.lines(metric.def(), &format!("{} ", quantile.label()), colour));
+    }
+    let (near, above): (Vec<_>, Vec<_>) =
+        lines.into_iter().partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
     let y = near.iter().map(|line| line.value).fold(y, f64::max);
     (Axis::of_parameter(runs().map(|run| run.at.0)), Axis::linear(y), near, above)
 }
@@ -165,6 +178,8 @@ struct LatencyPanel<'a> {
     series: &'a Series<'a>,
     curves: Vec<FittedCurve<'a>>,
     strip: Strip<'a>,
+    /// Where the lines hold.
+    range: Option<String>,
 }
 
 /// One quantile of one series.
@@ -191,7 +206,9 @@ impl<'a> LatencyPanel<'a> {
         let curves =
             quantiles.into_iter().map(|quantile| FittedCurve::new(series, quantile, curve)).collect();
         let strip = Strip::new(series, curve, content.limits, content.recommended);
-        LatencyPanel { title: format!("{} ({runs})", series.name), series, curves, strip }
+        let name = &series.name;
+        let title = if name.ends_with(')') { format!("{name}, {runs}") } else { format!("{name} ({runs})") };
+        LatencyPanel { title, series, curves, strip, range: range_of_lines(curve) }
     }
 
     fn draw_chart(&self, chart: &mut Chart<'_>, max_points: usize) {
@@ -211,28 +228,19 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// Says what limits the lines. They bend together, so that of the lowest quantile with a caveat stands for all.
-    fn remark(&self) -> Option<String> {
-        let lines =
-            || self.curves.iter().rev().filter_map(|curve| Some((curve.quantile, curve.fit.as_ref().ok()?)));
-        let caveat = lines().find_map(|(quantile, fit)| {
-            Some(format!(
-                "{}: {}",
-                quantile.label(),
-                Caveat::of(self.series, quantile, fit)?.with_advice(self.series)
-            ))
+    /// Says where the lines hold, and whether they are uncertain. The lowest quantile with a doubt stands for all.
+    fn remark(&self) -> String {
+        let doubt = self.curves.iter().rev().find_map(|curve| {
+            let caveat = Caveat::of(self.series, curve.quantile, curve.fit.as_ref().ok()?)?;
+            (!matches!(caveat, Caveat::Off { .. })).then(|| format!("{}: {caveat}", curve.quantile.label()))
         });
-        let range = lines().find_map(|(_, fit)| fitted_range(self.series, fit));
-        range.into_iter().chain(caveat).reduce(|range, caveat| format!("{range}; {caveat}"))
+        let has_dashes = self.curves.iter().any(|curve| !curve.dashed().is_empty());
+        let dashes = has_dashes.then(|| "dashed where over 10 % off the runs".to_owned());
+        self.range.iter().cloned().chain(dashes).chain(doubt).collect::<Vec<_>>().join("; ")
     }
 
-    /// Lays out the equations within `width` pixels, and names the limits that lie `above` the chart.
-    fn key(
-        &self,
-        recommended: &[Recommended],
-        above: &[LimitLine],
-        (width, page): (i32, Page),
-    ) -> Vec<KeyRow> {
+    /// Lays out the equations within `width` pixels.
+    fn equations(&self, width: i32, page: Page) -> Vec<KeyRow> {
         let mut curves = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
@@ -247,27 +255,24 @@ impl<'a> LatencyPanel<'a> {
             curves.push((curve.look(), text, remark));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
-        rows.extend(self.remark().iter().flat_map(|remark| KeyRow::wrapped(None, "", remark, width)));
-        if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
-            rows.extend(KeyRow::wrapped(
-                Some(KeySymbol::Hollow),
-                "hollow: run outside the fitted range",
-                "",
-                width,
-            ));
+        let remark = self.remark();
+        if !remark.is_empty() {
+            rows.extend(KeyRow::wrapped(None, &remark, "", width));
         }
-        if self.curves.iter().any(|curve| !curve.further.is_empty()) {
-            rows.extend(KeyRow::wrapped(
-                Some(KeySymbol::Hollow),
-                "hollow: run of the search, not fitted",
-                "",
-                width,
-            ));
-        }
-        if let Some(star) = Recommended::entry(recommended, [self.series]) {
-            rows.extend(KeyRow::wrapped(Some(KeySymbol::Star), &star.name, "", width));
-        }
-        rows.extend(self.strip.key(width));
+        rows
+    }
+
+    /// Lays out the other symbols within `width` pixels, and names the limits that lie `above` the chart.
+    fn symbols(&self, recommended: &[Recommended], above: &[LimitLine], width: i32) -> Vec<KeyRow> {
+        let mut entries = self.strip.key();
+        let has_hollow = self
+            .curves
+            .iter()
+            .any(|curve| !curve.further.is_empty() || curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0));
+        entries.extend(has_hollow.then_some((KeySymbol::Hollow, "not fitted")));
+        let star = Recommended::entry(recommended, [self.series]);
+        entries.extend(star.as_ref().map(|star| (KeySymbol::Star, star.name.as_str())));
+        let mut rows = KeyRow::side_by_side(entries.into_iter(), width);
         if !above.is_empty() {
             let labels: Vec<&str> = above.iter().map(|limit| limit.label.as_str()).collect();
             rows.extend(KeyRow::wrapped(None, "", &format!("above the chart: {}", labels.join("; ")), width));
@@ -359,7 +364,7 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    render(content, content.conclusions().curves())
+    render(content, content.conclusions().curves(), &Levels::default())
 }
 
 #[cfg(test)]
@@ -379,7 +384,7 @@ mod tests {
         let series = Series::group(&records);
         let svg = draw(Content::of(&series)).unwrap();
         assert_eq!(svg, draw(Content::of(&series)).unwrap());
-        assert!(svg.starts_with("<svg width=\"856\""), "{}", &svg[..80]);
+        assert!(svg.starts_with("<svg width=\"616\""), "{}", &svg[..80]);
         for word in [
             "median = (0.500 ± 0.000) · timeout + (200 ± 0) ms",
             "batch timeout (ms)",
@@ -405,8 +410,10 @@ mod tests {
         let paper = |mm| Page::paper(mm, None, false).unwrap();
         for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
             let conclusions = Conclusions::from_series(series.clone(), "200..600".parse().unwrap(), &[]);
-            let svg = render(Content { page, ..Content::of(&series) }, conclusions.curves()).unwrap();
-            for text in ["max = (1.0", "fitted on 200–600 ms<", "hollow: "] {
+            let svg =
+                render(Content { page, ..Content::of(&series) }, conclusions.curves(), &Levels::default())
+                    .unwrap();
+            for text in ["max = (1.0", "fitted on 200–600 ms<", ">not fitted<"] {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
         }
@@ -416,11 +423,7 @@ mod tests {
     fn a_line_that_fits_nowhere_says_so() {
         let svg =
             draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
-        assert!(
-            svg.matches(": not linear (at ").count() == 1
-                && svg.contains("Dashes mark")
-                && !svg.contains("hollow")
-        );
+        assert!(svg.matches(">not linear; dashed where").count() == 1 && !svg.contains("not fitted"));
     }
 
     #[test]
@@ -469,11 +472,22 @@ mod tests {
         let (series, limits) = (Series::group(&records), &Limits::CHALLENGES[1..]);
         let recommended = Recommended::all(&series, limits);
         let svg = draw(Content { limits, recommended: &recommended, ..Content::of(&series) }).unwrap();
-        for text in [">3e<", ">passes<", ">misses a limit, or fails<", ">200 ms for 3e<"] {
+        for text in [">3e<", ">passes<", ">misses or fails<", ">200 ms for 3e<"] {
             assert!(svg.contains(text), "{text}");
         }
         // Three timeouts pass, and the legend has a sample.
         assert_eq!(svg.matches(&style::GREEN.to_string()).count(), 4);
+    }
+
+    #[test]
+    fn the_chart_has_more_room_than_all_text_around_it() {
+        let records = swept(|timeout| if timeout == 200 { 1400 } else { 5 * timeout });
+        let series = Series::group(&records);
+        let limits = &Limits::CHALLENGES[1..];
+        let recommended = Recommended::all(&series, limits);
+        let svg = draw(Content { limits, recommended: &recommended, ..Content::of(&series) }).unwrap();
+        let height: i32 = svg.split('"').nth(3).unwrap().parse().unwrap();
+        assert!(2 * (CHART_HEIGHT + axes::BELOW) > height, "{height}");
     }
 
     #[test]

@@ -11,6 +11,8 @@ use bench_test::output::wrap;
 
 /// Pixels between the plot's edges and its contents, and between charts side by side.
 pub const MARGIN: i32 = 28;
+/// The width of a plot with one column of charts, in pixels. Its text can still be read on a phone.
+pub(super) const COLUMN: i32 = 560;
 /// The width in pixels at which a typical footer fits on one line.
 pub const FOOTER_WIDTH: i32 = 800;
 /// Pixels for the title of one of several charts.
@@ -91,7 +93,7 @@ pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String 
     let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
     let engines = engines.into_iter().filter(|engine| !engine.is_empty()).collect::<Vec<_>>().join(" / ");
     let is_forecast = records.iter().any(|record| record.run.has_batcher());
-    let mut all = names::settings(records);
+    let mut all = names::main_settings(records);
     all.extend(is_forecast.then(|| "with a batcher: a forecast".to_owned()));
     all.extend((!engines.is_empty()).then(|| format!("engine {engines}")));
     all.join("  ·  ")

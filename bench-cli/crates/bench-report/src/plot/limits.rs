@@ -1,18 +1,19 @@
-//! Limits as labelled horizontal lines.
+//! Limits and [levels](super::levels) as labelled horizontal lines.
 
 use super::chart::Chart;
 use super::style::{self, Colour, Look};
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::spec::Limits;
 
-const FONT_SIZE: i32 = 13;
+const FONT_SIZE: i32 = 15;
+const DOTS: (i32, i32) = (2, 3);
 
-/// One limit on one metric.
+/// One limit on one metric, or the level of one design.
 pub(super) struct LimitLine {
     pub(super) value: f64,
     /// The text next to the line, such as `3e: median < 1000 ms`.
     pub(super) label: String,
-    colour: Colour,
+    look: Look,
 }
 
 impl LimitLine {
@@ -30,15 +31,23 @@ impl LimitLine {
             let name =
                 if goal.challenge.is_some() && metric.is_maelstroms() { &goal.label() } else { "limit" };
             let label = format!("{name}: {} < {value} {}", metric.label, metric.unit);
-            Some(LimitLine { value, label: label.trim_end().to_owned(), colour })
+            Some(LimitLine {
+                value,
+                label: label.trim_end().to_owned(),
+                look: Look { dash: Some(DOTS), ..Look::solid(colour) },
+            })
         };
         limits.iter().filter_map(line).collect()
+    }
+
+    pub(super) fn level(value: f64, label: String, look: Look) -> LimitLine {
+        LimitLine { value, label, look }
     }
 
     /// Draws the line, and marks it as an obstacle that labels must not cover.
     pub(super) fn draw(&self, chart: &mut Chart<'_>) {
         let ends = [chart.axes.x.start, chart.axes.x.end].map(|x| (x, self.value));
-        chart.line(&ends, Look { dash: Some((2, 3)), ..Look::solid(self.colour) }, 1.3);
+        chart.line(&ends, self.look, 1.3);
         chart.avoid_line(&ends);
     }
 
@@ -48,7 +57,7 @@ impl LimitLine {
         /// The label's maximum distance from the line, in pixels. Farther away, it could seem to belong to
         /// another line.
         const REACH: f64 = 7.0;
-        let colour = style::darker(self.colour);
+        let colour = style::darker(self.look.colour);
         let xs: Vec<f64> = chart.axes.x.steps(PLACES).collect();
         if !xs.into_iter().any(|x| chart.label((x, self.value), REACH, &self.label, FONT_SIZE, colour)) {
             let end = chart.position((chart.axes.x.end, self.value));

@@ -10,18 +10,18 @@ use super::canvas::RADIUS;
 use super::chart::Chart;
 use super::layout::{self, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
+use super::levels::Levels;
 use super::limits::LimitLine;
 use super::multiples::multiples;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::side_by_side;
-use super::style::{self, Look, MUTED};
+use super::style::{self, INK, Look, MUTED};
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::model::MessageModel;
 use bench_sweep::record::RunRecord;
 
-/// The size of the chart in pixels.
-const CHART: (i32, i32) = (760, 440);
+const CHART_HEIGHT: i32 = 380;
 /// Line segments per model curve.
 const STEPS: u32 = 200;
 
@@ -38,20 +38,28 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
 /// # Errors
 /// If no run has them.
 pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
+    ensure!(
+        !content.series.iter().all(Series::is_forecast),
+        "bytes are not forecast, since a batcher changes no body"
+    );
     ensure!(has_bytes(content.series), "no run has a bytes_per_op above 0; to measure it, sweep again");
-    render(content, "Bytes", MetricDef::BYTES_PER_OP)
+    let measured: Vec<Series<'_>> =
+        content.series.iter().filter(|series| !series.is_forecast()).cloned().collect();
+    render(Content { series: &measured, ..content }, "Bytes", MetricDef::BYTES_PER_OP)
 }
 
 pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
-    let mut records = series.iter().flat_map(|one| &one.records);
+    let mut records = series.iter().filter(|series| !series.is_forecast()).flat_map(|series| &series.records);
     records.any(|record| MetricDef::BYTES_PER_OP.of(record).is_some_and(|bytes| bytes > 0.0))
 }
 
 /// Draws `metric`. `what` begins the title.
 fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
-    let Content { series, limits, recommended, page } = content;
+    let Content { limits, recommended, page, .. } = content;
+    let (levels, series) = Levels::split(content.series);
+    let series = &series[..];
     if side_by_side::applies(series) {
-        return side_by_side::draw(content, what, &[metric]);
+        return side_by_side::draw(Content { series, ..content }, what, &[metric]);
     }
     let panels: Vec<Vec<MessageCurve<'_>>> =
         multiples(series).into_iter().map(|panel| curves(panel, metric)).collect();
@@ -72,17 +80,18 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     };
     let title = format!("{what} against {}", series[0].axis.words());
     let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
-    let limits = LimitLine::all(limits, metric, MUTED);
+    let mut limits = LimitLine::all(limits, metric, MUTED);
+    limits.extend(levels.lines(metric, "", INK));
     let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
     let y = y.titled(axes::cost_title(metric));
     let entries = |panel: &Vec<MessageCurve<'_>>| {
-        let curves = panel.iter().map(|curve| curve.entry(has_models));
+        let curves = panel.iter().map(|curve| curve.entry(has_models)).chain(levels.entries());
         Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
     };
     let legends: Vec<Legend> = panels.iter().map(entries).collect();
-    let total_width = layout::width(page, axes::LEFT + CHART.0);
+    let total_width = layout::width(page, layout::COLUMN);
     let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
-    let height = layout::height(page, width, CHART.1);
+    let height = layout::height(page, width, CHART_HEIGHT);
     let total_height = legends.iter().map(|legend| legend.height() + height + axes::BELOW).sum();
     ensure!(total_height < 20_000, "{} series are too many for one plot", series.len());
     Ok(layout.draw((total_width, total_height), |canvas, mut top| {

@@ -18,6 +18,7 @@
 //! | [`runs`] | runs as points with tooltips |
 //! | [`recommended`] | recommended configurations as stars |
 //! | [`limits`] | limits as labelled lines |
+//! | [`levels`] | designs without a timeout as labelled lines |
 //! | [`rename`] | the user's names for series |
 //! | [`style`] | colours, markers and fonts |
 //! | [`canvas`] | the SVG document, in pixels |
@@ -46,6 +47,7 @@ mod labels;
 pub mod latency;
 pub mod layout;
 pub mod legend;
+mod levels;
 mod limits;
 mod messages;
 mod multiples;

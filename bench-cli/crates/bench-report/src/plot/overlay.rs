@@ -8,6 +8,7 @@ use super::canvas::{Note, RADIUS};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
+use super::levels::Levels;
 use super::limits::LimitLine;
 use super::page::Page;
 use super::recommended;
@@ -20,7 +21,7 @@ use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::record::RunRecord;
 
 /// The size of each chart in pixels.
-const CHART: (i32, i32) = (420, 420);
+const CHART: (i32, i32) = (250, 290);
 /// The height of each chart in a column of a paper, at which all fit on a page.
 const STACKED_HEIGHT: i32 = 175;
 /// The metrics of the first charts, which share a y range. Those of [`COSTS`] follow.
@@ -50,22 +51,29 @@ pub fn draw_on(
 
 /// Draws `content`, whose series are those of `sweeps` under their final names.
 pub(super) fn render(
-    Content { series, limits, recommended, page }: Content<'_>,
+    Content { series: all, limits, recommended, page }: Content<'_>,
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> anyhow::Result<String> {
+    let (levels, series) = Levels::split(all);
+    let series = &series[..];
     let is_measured =
-        |metric: &&MetricDef| series.iter().any(|one| one.runs(|run| metric.of(run)).next().is_some());
-    let metrics: Vec<&MetricDef> = LATENCIES.iter().chain(COSTS).copied().filter(is_measured).collect();
-    let curves: Vec<SweepCurve<'_>> = series
+        |metric: &&'static MetricDef| series.iter().any(|series| !RunPoint::all(series, *metric).is_empty());
+    let metrics: Vec<&'static MetricDef> =
+        LATENCIES.iter().chain(COSTS).copied().filter(is_measured).collect();
+    let curves: Vec<SweepCurve<'_>> = all
         .iter()
         .zip(looks(sweeps))
+        .filter(|(series, _)| !levels.contains(series))
         .map(|(series, look)| SweepCurve::new(series, look, &metrics))
         .collect();
     if metrics.is_empty() {
         bail!("there is nothing to draw: no run of these sweeps passed");
     }
-    let lines: Vec<Vec<LimitLine>> =
-        metrics.iter().map(|&metric| LimitLine::all(limits, metric, style::MUTED)).collect();
+    let mut lines: Vec<Vec<LimitLine>> = Vec::new();
+    for &metric in &metrics {
+        let of_limits = LimitLine::all(limits, metric, style::MUTED).into_iter();
+        lines.push(of_limits.chain(levels.lines(metric, "", style::INK)).collect());
+    }
     let max_points = runs::points_per_group(curves.len() * metrics.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
     let layout = Layout {
@@ -75,17 +83,18 @@ pub(super) fn render(
         footer: layout::settings(series),
     };
     let legend = Legend::column(
-        curves.iter().map(SweepCurve::entry).chain(recommended::Recommended::entry(recommended, series)),
+        curves
+            .iter()
+            .map(SweepCurve::entry)
+            .chain(levels.entries())
+            .chain(recommended::Recommended::entry(recommended, series)),
     );
     // The charts are side by side on a screen, and stacked in a column of a paper.
     let charts_count = metrics.len() as i32;
-    let columns = match (page.width(), charts_count) {
-        (Some(_), _) => 1,
-        (None, ..=3) => charts_count,
-        (None, _) => 2,
-    };
+    let columns = if page.width().is_some() { 1 } else { charts_count.min(2) };
     let rows = (charts_count + columns - 1) / columns;
-    let total_width = layout::width(page, columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN);
+    let total_width =
+        layout::width(page, layout::COLUMN.max(columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN));
     let width = (total_width + MARGIN) / columns - MARGIN - axes::LEFT;
     let height = if page.width().is_some() { STACKED_HEIGHT } else { CHART.1 };
     let row_height = CHART_TITLE + height + axes::BELOW;
@@ -103,8 +112,10 @@ pub(super) fn render(
                 curve.draw(&mut chart, (index, max_points));
             }
             let runs: Vec<_> = curves.iter().map(|curve| (curve.series, &*curve.charts[index])).collect();
-            recommended::mark(&mut chart, recommended, &runs);
+            // A line's label must lie on it, whereas that of a star can move away.
+            recommended::avoid_runs(&mut chart, runs.iter().flat_map(|(_, runs)| *runs));
             lines[index].iter().for_each(|line| line.label(&mut chart));
+            recommended::mark(&mut chart, recommended, &runs);
         }
     }))
 }
@@ -153,11 +164,21 @@ fn charts(
             (format!("{} {name}", metric.label), x.clone(), latencies.clone().titled(format!("{name} (ms)")))
         }
         false => {
-            let title = super::axes::cost_title(metric);
-            (metric.label.to_owned(), x.clone(), Axis::spanning(values(index)).titled(title))
+            (metric.label.to_owned(), x.clone(), cost_axis(values(index).collect()).titled(metric.label))
         }
     };
     metrics.iter().enumerate().map(chart).collect()
+}
+
+/// Returns an axis that is logarithmic if the costliest design would flatten the others.
+fn cost_axis(values: Vec<f64>) -> Axis {
+    const MAX_LINEAR_RATIO: f64 = 20.0;
+    let lowest = values.iter().copied().fold(f64::INFINITY, f64::min);
+    if values.iter().any(|value| *value > MAX_LINEAR_RATIO * lowest) {
+        Axis::logarithmic(values)
+    } else {
+        Axis::spanning(values)
+    }
 }
 
 /// A series of one of the sweeps.
@@ -169,12 +190,12 @@ struct SweepCurve<'a> {
 }
 
 impl<'a> SweepCurve<'a> {
-    fn new(series: &'a Series<'_>, look: Look, metrics: &[&MetricDef]) -> SweepCurve<'a> {
-        let points = |metric: &&MetricDef| {
-            let runs = series.runs(|record| metric.of(record).filter(|&value| value > 0.0));
-            runs.map(|(at, record)| RunPoint { at, record }).collect()
-        };
-        SweepCurve { series, look, charts: metrics.iter().map(points).collect() }
+    fn new(series: &'a Series<'_>, look: Look, metrics: &[&'static MetricDef]) -> SweepCurve<'a> {
+        SweepCurve {
+            series,
+            look,
+            charts: metrics.iter().map(|metric| RunPoint::all(series, *metric)).collect(),
+        }
     }
 
     fn entry(&self) -> Entry {

@@ -11,7 +11,7 @@ use bench_sweep::analysis::{Conclusions, Series};
 
 /// Pixels around a star's centre that labels leave free.
 const STAR_RADIUS: f64 = 9.0;
-pub(super) const LABEL_SIZE: i32 = 13;
+pub(super) const LABEL_SIZE: i32 = 15;
 const MAX_NAME_CHARS: usize = 32;
 
 /// The configuration with the fewest messages among those that meet the limits, or a cheaper one that may meet them.
@@ -50,7 +50,7 @@ impl Recommended {
                         // Custom limits have no name.
                         let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
                         let doubt = if is_unclear { ": undecided" } else { "" };
-                        let label = format!("{}{doubt}{name}", own.axis.label(&run.run));
+                        let label = format!("{}{doubt}{name}", own.label(run));
                         let new = Recommended { series: own.name.clone(), x, label, is_unclear };
                         match same {
                             Some(unclear) => *unclear = new,

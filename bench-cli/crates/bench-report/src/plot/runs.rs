@@ -25,6 +25,10 @@ impl<'a> RunPoint<'a> {
     /// Returns the runs of a series whose `metric` is positive, as a logarithmic axis requires.
     pub fn all(series: &'a Series<'_>, metric: impl Into<&'static MetricDef>) -> Vec<RunPoint<'a>> {
         let metric: &MetricDef = metric.into();
+        // A batcher changes no body, so its bytes are not those of a node that batches.
+        if metric == MetricDef::BYTES_PER_OP && series.is_forecast() {
+            return Vec::new();
+        }
         let runs = series.runs(|record| metric.of(record).filter(|&value| value > 0.0));
         runs.map(|(at, record)| RunPoint { at, record }).collect()
     }

@@ -19,7 +19,7 @@ use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::style::{self, INK, Look};
 
 /// The size of each chart in pixels.
-const CHART: (i32, i32) = (736, 320);
+const CHART: (i32, i32) = (layout::COLUMN - axes::LEFT, 320);
 /// The distance between the metrics of one word, where words are 1 apart.
 const SPACING: f64 = 0.16;
 
@@ -27,6 +27,7 @@ const SPACING: f64 = 0.16;
 pub(super) fn applies(series: &[Series<'_>]) -> bool {
     let is_word = |one: &Series<'_>| one.records.iter().any(|record| one.x(record).is_none());
     Series::are_alternatives(series)
+        || !series.is_empty() && series.iter().all(Series::is_as_it_is)
         || !Series::share_axis(series)
         || series.iter().any(is_word) && series[0].axis != Parameter::BatchTimeout
 }
@@ -68,7 +69,7 @@ impl<'a> Columns<'a> {
             columns.charts[0].0 = &one[0].name;
             columns
         };
-        if Series::are_alternatives(series) {
+        if Series::are_alternatives(series) || series.iter().all(Series::is_as_it_is) {
             vec![Columns::of_alternatives(series)]
         } else if Series::share_axis(series) {
             vec![Columns::of_words(series)]

@@ -94,9 +94,15 @@ pub const fn of(quantile: Quantile) -> Look {
 /// Assigns looks to the series of one plot. The first series of a strategy gets that strategy's look, which
 /// is the same in every plot. All other series cycle through a second palette.
 pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
+    let series: Vec<&Series<'_>> = series.into_iter().collect();
+    let has_timeouts = !series.iter().all(|series| series.is_as_it_is());
     let mut taken = BTreeSet::new();
     let mut others = 0;
     let look = |series: &Series<'_>| {
+        // It takes no colour, so that the others have the same ones in plots that draw it as a level.
+        if has_timeouts && series.is_as_it_is() {
+            return Look::solid(INK);
+        }
         let own = series.strategy().filter(|strategy| taken.insert(strategy.name())).and_then(of_strategy);
         own.unwrap_or_else(|| {
             others += 1;

@@ -7,7 +7,7 @@ use bench_sweep::spec::Limits;
 
 use super::canvas::{Canvas, Position, RADIUS, regular, text_width};
 use super::chart::Chart;
-use super::key::{KeyRow, KeySymbol};
+use super::key::KeySymbol;
 use super::recommended::{LABEL_SIZE, Recommended};
 use super::shapes;
 use super::style::{self, INK, Look, MUTED};
@@ -24,6 +24,7 @@ pub(super) struct Strip<'a> {
     stars: Vec<&'a Recommended>,
     /// The x of the source as it is written, with its label.
     own: Option<(f64, String)>,
+    is_forecast: bool,
 }
 
 impl<'a> Strip<'a> {
@@ -43,6 +44,7 @@ impl<'a> Strip<'a> {
             rows: limits.iter().enumerate().map(row).collect(),
             stars: recommended.iter().filter(|one| one.series == series.name).collect(),
             own: curve.as_written().and_then(own),
+            is_forecast: series.is_forecast(),
         }
     }
 
@@ -51,16 +53,16 @@ impl<'a> Strip<'a> {
         if self.rows.is_empty() { 0 } else { self.rows.len() as i32 * ROW + 6 }
     }
 
-    /// Lays out the legend of the verdicts that occur.
-    pub(super) fn key(&self, width: i32) -> Vec<KeyRow> {
+    /// Returns the legend's entries for the verdicts that occur.
+    pub(super) fn key(&self) -> Vec<(KeySymbol, &'static str)> {
         let occurs = |verdict| self.rows.iter().flat_map(|(_, row)| row).any(|(_, own)| *own == verdict);
         let all = [
-            (Verdict::Pass, "passes"),
+            (Verdict::Pass, if self.is_forecast { "would pass" } else { "passes" }),
             (Verdict::Unclear, "undecided"),
-            (Verdict::Fail, "misses a limit, or fails"),
+            (Verdict::Fail, "misses or fails"),
         ];
         let entries = all.into_iter().filter(|(verdict, _)| occurs(*verdict));
-        KeyRow::side_by_side(entries.map(|(verdict, text)| (KeySymbol::Verdict(verdict), text)), width)
+        entries.map(|(verdict, text)| (KeySymbol::Verdict(verdict), text)).collect()
     }
 
     /// Draws a vertical line at each marked value. Call this first, so that the runs cover the lines.

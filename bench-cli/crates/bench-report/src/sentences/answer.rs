@@ -229,7 +229,7 @@ fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>) ->
     let what = if !record.is_result() {
         format!("The run with partitions has no result ({reason})")
     } else if record.has_lost_values() {
-        "But with partitions it loses values, which 3c and the later challenges forbid".to_owned()
+        "But with partitions it loses values, which 3c forbids".to_owned()
     } else {
         format!("But with partitions it fails ({}: {reason})", record.measured.status)
     };

@@ -1,9 +1,13 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
+use std::path::Path;
+
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
 use bench_test::causes::{Explanation, Habit};
+use bench_test::options::usage::node_flags;
 
 use super::answer::values;
 
@@ -16,7 +20,11 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
     let mut suspects = failed.chain(closest).chain(written);
     let (candidate, cause) = suspects
         .find_map(|candidate| Some((candidate, of_candidate(candidate, &decision.limits().goal())?)))?;
-    Some(if candidates.len() > 1 { at(candidate, cause, conclusions) } else { cause.text.clone() })
+    Some(if candidates.len() > 1 {
+        at(candidate, cause, conclusions)
+    } else {
+        with_place(candidate, cause, conclusions)
+    })
 }
 
 /// Names a bug that the recommended value still has. Its timer only slows that down.
@@ -58,5 +66,28 @@ fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explan
 
 fn at(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {
     let your = if conclusions.runs().is_as_written(candidate.run()) { "your " } else { "" };
-    format!("At {your}{}: {}", values(candidate.run()), cause.text)
+    format!("At {your}{}: {}", values(candidate.run()), with_place(candidate, cause, conclusions))
+}
+
+/// Adds the line of the varied constant to a cause of early repeats, if they end at a longer value of that constant.
+fn with_place(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {
+    let run = candidate.run();
+    let attempts = conclusions.runs().attempts();
+    let mut longer = attempts.iter().map(|attempt| attempt.record).filter(|other| {
+        other.is_ok() && other.run.is_on_line_of(run) && other.run.batch_timeout > run.batch_timeout
+    });
+    let is_its_timer = cause.habit == Habit::RepeatsEarly
+        && longer.any(|other| other.causes().of(Habit::RepeatsEarly).is_none());
+    match varied_constant(run) {
+        Some(place) if is_its_timer => format!("{} That wait is set at {place}.", cause.text),
+        _ => cause.text.clone(),
+    }
+}
+
+/// Returns the argument of `--vary` with which the node of `run` was built, if there is only one.
+fn varied_constant(run: &RunSpec) -> Option<String> {
+    let flags = node_flags(Path::new(""), &mut run.env.clone());
+    let mut places = flags.windows(2).filter(|pair| pair[0] == "--vary").map(|pair| pair[1].clone());
+    let first = places.next()?;
+    places.next().is_none().then_some(first)
 }

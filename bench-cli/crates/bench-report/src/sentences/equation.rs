@@ -1,6 +1,7 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
 use bench_sweep::analysis::caveat;
+use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
@@ -82,10 +83,21 @@ fn rounded(value: f64, margin: f64, max_step: f64) -> String {
     format!("{:.decimals$} ± {margin:.decimals$}", (value / step).round() * step + 0.0)
 }
 
-/// Names the range that a line was fitted on, if that leaves out runs.
-pub(crate) fn fitted_range(series: &Series<'_>, fit: &Fit) -> Option<String> {
-    (fit.left_out() > 0)
-        .then(|| format!("fitted on {} {}", range(fit), series.axis_unit()).trim_end().to_owned())
+/// Says where the lines of the median and the max hold, or else on which range they were fitted. The terminal, the plot
+/// and a comparison all use these words. Returns `None` if there is no line.
+pub(crate) fn range_of_lines(curve: &Curve<'_>) -> Option<String> {
+    let series = curve.series();
+    let mut fits: Vec<(Quantile, &Fit)> = curve.lines().collect();
+    if fits.iter().any(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile)) {
+        fits.retain(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile));
+    }
+    let (_, first) = fits.first()?;
+    let fitted = format!("fitted on {} {}", range(first), series.axis_unit()).trim_end().to_owned();
+    Some(match caveat::where_lines_hold(series, &fits) {
+        Some(linear) if first.left_out() > 0 => format!("{fitted}; {linear}"),
+        Some(linear) => linear,
+        None => fitted,
+    })
 }
 
 /// Formats the fitted range without a unit. The ends are not rounded, since a parameter may be a fraction.

@@ -18,6 +18,8 @@ pub(crate) struct Section<'a> {
     /// Without final punctuation.
     pub heading: String,
     pub groups: Vec<FailureGroup<'a>>,
+    /// Whether the answer speaks of these attempts too.
+    pub is_in_answer: bool,
 }
 
 /// Attempts that failed with the same status and reason.
@@ -89,8 +91,11 @@ pub(crate) fn sections<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
         // A forecast has other values or another topology than the rows.
         let of_forecast = if topic == Topic::Forecast { &failed[..] } else { &[] };
         let names = Names::among(rows.iter().chain(of_forecast.iter().copied()).map(|record| &record.run));
-        sections
-            .push(Section { heading: topic.heading(failed.len(), rows), groups: by_reason(&failed, &names) });
+        sections.push(Section {
+            heading: topic.heading(failed.len(), rows),
+            groups: by_reason(&failed, &names),
+            is_in_answer: matches!(topic, Topic::Forecast | Topic::Partitions),
+        });
     }
     sections
 }
@@ -131,7 +136,9 @@ pub fn in_short(sweep: &str, folder: &Path, runs: &SweepRuns) -> Vec<String> {
     let mut sentences = Vec::new();
     for (topic, failed) in by_topic {
         let heading = topic.heading(failed.len(), runs.grid());
-        sentences.push(format!("in {sweep}, {heading}: {}", failed[0].reason_and_log(folder)));
+        let mut first = failed[0].clone();
+        first.measured.reason = brief_reason(failed[0]).to_owned();
+        sentences.push(format!("in {sweep}, {heading}: {}", first.reason_and_log(folder)));
     }
     sentences
 }
@@ -166,6 +173,18 @@ impl FailureGroup<'_> {
         let names: Vec<String> = self.runs.iter().map(|(name, _)| name.clone()).collect();
         format!("{}: {}: {}", first_names(&names, 3), self.status, self.reason)
     }
+
+    pub(crate) fn brief(&self) -> FailureGroup<'_> {
+        let (_, first) = self.runs[0];
+        FailureGroup { reason: brief_reason(first), ..self.clone() }
+    }
+}
+
+/// Leaves out which node lacks which values, if the reason also counts the lost ones.
+fn brief_reason(record: &RunRecord) -> &str {
+    let reason = record.measured.reason.as_str();
+    let has_count = record.metrics().is_some_and(|metrics| metrics.lost_count > 0);
+    reason.split_once("; ").filter(|_| has_count).map_or(reason, |(first, _)| first)
 }
 
 /// Says how many runs are ok: of all, and then of each configuration with a failed or retried run.

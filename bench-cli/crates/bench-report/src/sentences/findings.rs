@@ -54,6 +54,9 @@ fn question(scenario: &Scenario<'_>, decision: &Decision<'_>) -> String {
         .disclaimer([&scenario.run().settings])
         .map(|text| format!(" (this is {text})"))
         .unwrap_or_default();
+    if decision.as_it_is().is_some() && !decision.is_met() {
+        return format!("How the node stands to {limits}{at}{disclaimer}");
+    }
     format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}")
 }
 

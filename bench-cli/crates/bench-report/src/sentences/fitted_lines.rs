@@ -1,7 +1,7 @@
 //! The fitted lines of a sweep in words. The terminal and the top of `report.html` share them.
 
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::caveat::{self, Caveat};
+use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::Quantile;
 
@@ -27,7 +27,6 @@ impl<'a> Lines<'a> {
                 let doubt =
                     Caveat::of(series, quantile, fit).filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
                 let mut clauses = vec![equation::equation(series, quantile, fit)];
-                clauses.extend(equation::fitted_range(series, fit));
                 clauses.extend(doubt.map(|caveat| caveat.with_advice(series)));
                 Some(clauses.join("; "))
             }
@@ -41,16 +40,14 @@ impl<'a> Lines<'a> {
             quantiles.extend(present([Quantile::P95, Quantile::P99]));
             quantiles.sort();
         }
-        let fits: Vec<_> =
-            quantiles.iter().filter_map(|&quantile| Some((quantile, curve.fit(quantile).ok()?))).collect();
         let mut equations: Vec<String> = match quantiles.is_empty() {
             true => equation::of_messages(series).into_iter().collect(),
             false => quantiles.into_iter().filter_map(line).collect(),
         };
         equations.dedup();
-        if let Some((last, range)) = equations.last_mut().zip(caveat::where_lines_hold(series, &fits)) {
-            let subject = if fits.len() > 1 && range != "not linear" { "both are " } else { "" };
-            *last = format!("{last}; {subject}{range}");
+        // A reader who stops at the first line must see the range too.
+        if let Some((first, range)) = equations.first_mut().zip(equation::range_of_lines(curve)) {
+            *first = format!("{first}; {range}");
         }
         Lines { series: &series.name, equations, cause: curve.cause() }
     }

@@ -8,7 +8,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 use bench_test::options::usage::PROGRAM;
 
-use super::answer::{Line, failures_at, latencies, medians, values};
+use super::answer::{Line, failures_at, latencies, values};
 use super::{cause, no_answer};
 
 /// Returns the verdict on a node that is measured as it is, without the title of the limits.
@@ -23,6 +23,8 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
     match decision.remedy() {
         Some(remedy) => {
             let network = if decision.is_too_short() { String::new() } else { no_answer::network(remedy) };
+            // The forecast follows, and has latencies of its own.
+            let figures = if decision.needs_batching() { messages(node, &goal) } else { figures };
             format!("as it is written, the node misses {}: {figures}{network}", missed(node, &goal))
         }
         None if decision.is_met() => format!("as it is written, the node passes: {figures}"),
@@ -55,11 +57,15 @@ fn missed(node: &Candidate<'_>, goal: &Goal) -> String {
 }
 
 fn figures(node: &Candidate<'_>, goal: &Goal) -> String {
+    format!("{}{}", messages(node, goal), latencies(node, goal))
+}
+
+fn messages(node: &Candidate<'_>, goal: &Goal) -> String {
     let limit =
         goal.bound(MetricDef::MSGS_PER_OP).map(|limit| format!(" (limit {limit})")).unwrap_or_default();
     let messages =
         node.median(MetricDef::MSGS_PER_OP).map(|messages| format!("{messages:.2} msgs/op{limit}"));
-    format!("{}{}", messages.unwrap_or_else(|| "no figures".to_owned()), latencies(node, goal))
+    messages.unwrap_or_else(|| "no figures".to_owned())
 }
 
 /// Says how to go on with a node that is measured as it is, unless a forecast has done so.
@@ -161,12 +167,16 @@ fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
         ));
     };
     let every = best.run().batch_timeout_ms().map(|ms| format!(", every {ms} ms")).unwrap_or_default();
-    let verdict = if best.judgement.is_within_limits() { "within" } else { "outside" };
-    let limits = decision.limits().goal().challenge.unwrap_or("the limits");
-    let sentence = format!(
-        "{}, {verdict} {limits}. To get that, build a tree with four children for each node, as --topology tree4 suggests.",
-        medians(&format!("{NAME}{every}"), &best.runs)
-    );
+    let goal = decision.limits().goal();
+    let limits = goal.challenge.unwrap_or("the limits");
+    let sentence = if best.judgement.is_within_limits() {
+        let messages = best.messages();
+        format!(
+            "{NAME}{every}: {messages:.2} msgs/op, within {limits}. Build a tree with four children for each node."
+        )
+    } else {
+        format!("{NAME} with four children for each node{every}: {}, outside {limits}.", figures(best, &goal))
+    };
     Some([sentence].into_iter().chain(failures_at(&failed)).collect::<Vec<_>>().join(" "))
 }
 

@@ -23,8 +23,11 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
         standings.iter().filter(|standing| is_on_a_front(standing)).cloned().collect();
     let title = FRONT;
     if front.len() == compared {
+        let has_others =
+            conclusions.curves().iter().flat_map(|curve| curve.table_rows()).any(|row| !row.is_listed);
+        let listed = if has_others { "listed " } else { "" };
         let remark = format!(
-            "All {compared} configurations with results are on the Pareto front of messages against median or \
+            "All {compared} {listed}configurations with results are on the Pareto front of messages against median or \
              max latency."
         );
         return Some(Part { title, sheet: Sheet::new(&[]), legend, remarks: vec![remark] });

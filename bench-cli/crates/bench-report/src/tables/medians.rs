@@ -55,7 +55,8 @@ pub(crate) fn medians(
         sheet.remove(CORRECT);
     }
     // Without a batch timeout, the axis of alternatives is an arbitrary setting.
-    if Series::are_alternatives(series) && series[0].axis != Parameter::BatchTimeout {
+    let has_one_value = Series::are_alternatives(series) || series.iter().all(Series::is_as_it_is);
+    if has_one_value && series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
         sheet.remove(&axis_title(series));
     }
     sheet

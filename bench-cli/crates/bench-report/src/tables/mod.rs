@@ -19,6 +19,8 @@ use crate::sentences::{self, failures};
 pub(crate) const FRONT: &str = "Pareto front";
 pub(crate) const EFFECTS: &str = "Effects";
 pub(crate) const FITS: &str = "Fits";
+const FORECAST: &str = "Forecast with a batcher";
+const NOTES: &str = "Notes";
 
 /// A table with its legend. The terminal, `report.html` and `summary.md` all show the same parts.
 #[derive(Clone, Debug)]
@@ -46,8 +48,15 @@ pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
     if let Some(forecast) = conclusions.with_batcher() {
         parts.retain(|part| part.title != FRONT);
         let mut batched = of_one_sweep(forecast);
-        batched[0].title = "Forecast with a batcher";
+        batched[0].title = FORECAST;
+        let notes = batched.pop_if(|part| part.title == NOTES);
         parts.splice(1..1, batched);
+        match (parts.last_mut().filter(|part| part.title == NOTES), notes) {
+            (Some(own), Some(notes)) => {
+                own.remarks.extend(notes.remarks.iter().map(|note| format!("{FORECAST}: {note}")))
+            }
+            (_, notes) => parts.extend(notes),
+        }
     }
     parts
 }
@@ -79,7 +88,7 @@ fn of_one_sweep(conclusions: &Conclusions<'_>) -> Vec<Part> {
             .collect(),
     });
     parts.push(Part {
-        title: "Notes",
+        title: NOTES,
         sheet: Sheet::new(&[]),
         legend: String::new(),
         remarks: conclusions

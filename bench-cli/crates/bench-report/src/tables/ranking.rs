@@ -3,11 +3,14 @@
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::ranking::{COSTS, Entry, Ranking};
+use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
 use bench_test::output::sheet::Sheet;
 
 use super::medians;
 
+const CONFIGURATION: &str = "configuration";
 const VERDICT: &str = "verdict";
 const PARTITIONS: &str = "with partitions";
 
@@ -25,7 +28,7 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     metrics.retain(|metric| entries.iter().any(|entry| entry.median(metric).is_some()));
     let labels: Vec<&str> = metrics.iter().map(|metric| metric.label).collect();
     let mut sheet =
-        Sheet::new(&[&["sweep", "configuration"], labels.as_slice(), &[VERDICT, PARTITIONS]].concat());
+        Sheet::new(&[&["sweep", CONFIGURATION], labels.as_slice(), &[VERDICT, PARTITIONS]].concat());
     sheet.numbers = 2..2 + metrics.len();
     for entry in entries {
         let mut row = vec![entry.sweep.to_owned(), entry.name.clone()];
@@ -47,17 +50,59 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     sheet
 }
 
-/// Puts all `rankings` into one table. If there are several, a column tells them apart.
+/// Puts all `rankings` into one narrow table, which `plot` can read back. If they have titles, a column tells them apart.
 pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
-    let entries = rankings.iter().flat_map(|ranking| ranking.entries.iter().cloned()).collect();
-    let mut sheet = sheet(&Ranking { title: String::new(), entries });
+    let entries: Vec<Entry<'_>> =
+        rankings.iter().flat_map(|ranking| ranking.entries.iter().cloned()).collect();
+    let mut sheet = sheet(&Ranking { title: String::new(), entries: entries.clone() });
     if rankings.iter().any(|ranking| !ranking.title.is_empty()) {
-        sheet.header.insert(sheet.numbers.end, "for".to_owned());
         let titles =
             rankings.iter().flat_map(|ranking| ranking.entries.iter().map(|_| ranking.title.clone()));
-        sheet.rows.iter_mut().zip(titles).for_each(|(row, title)| row.insert(sheet.numbers.end, title));
+        insert_column(&mut sheet, "for", titles);
     }
+    "design".clone_into(&mut sheet.header[0]);
+    let mut figures = sheet.numbers.clone();
+    if let Some(timeouts) = entries.iter().map(timeout).collect::<Option<Vec<String>>>() {
+        sheet.numbers.end = figures.start;
+        insert_column(&mut sheet, "timeout", timeouts);
+        figures.end += 1;
+        if !needs_configurations(&entries) {
+            sheet.remove(CONFIGURATION);
+            figures = figures.start - 1..figures.end - 1;
+        }
+    }
+    if entries.iter().filter_map(|entry| entry.partitioned).all(RunRecord::is_ok) {
+        sheet.remove(PARTITIONS);
+    }
+    sheet.numbers = figures;
     sheet
+}
+
+/// Inserts a column after the numbers.
+fn insert_column(sheet: &mut Sheet, title: &str, cells: impl IntoIterator<Item = String>) {
+    let index = sheet.numbers.end;
+    sheet.header.insert(index, title.to_owned());
+    sheet.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.insert(index, cell));
+}
+
+/// Returns `None` for a node that has other parameters in place of a timeout.
+fn timeout(entry: &Entry<'_>) -> Option<String> {
+    let run = &entry.runs.first()?.run;
+    match run.batch_timeout_ms() {
+        Some(ms) => Some(format!("{ms} ms")),
+        None => run.parameters.is_empty().then(|| NO_BATCHING.to_owned()),
+    }
+}
+
+/// Returns whether the timeouts alone would hide a strategy, a parameter, a batcher or a topology.
+fn needs_configurations(entries: &[Entry<'_>]) -> bool {
+    let runs: Vec<&RunSpec> = entries.iter().filter_map(|entry| Some(&entry.runs.first()?.run)).collect();
+    runs.iter().any(|run| {
+        run.strategy.is_some()
+            || !run.parameters.is_empty()
+            || run.has_batcher()
+            || run.settings.topology != runs[0].settings.topology
+    })
 }
 
 fn is_forecast(entry: &Entry<'_>) -> bool {

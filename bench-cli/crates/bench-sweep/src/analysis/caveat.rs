@@ -12,7 +12,7 @@ use crate::stats::groups::{Group, Groups};
 use crate::stats::misses::Misses;
 
 /// What limits a line. `Display` gives one short clause, such as
-/// `not linear below 300 ms (at 50 ms: measured 446 ms, fitted 313 ms)`.
+/// `not linear below 300 ms (at 50 ms: mean 446 ms, fitted 313 ms)`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Caveat {
     /// The line is far from the runs of a configuration.
@@ -59,7 +59,7 @@ impl Caveat {
     pub(super) fn largest_miss(&self) -> Option<String> {
         let Caveat::Off { at, line_ms, runs_ms, .. } = self else { return None };
         // Adding zero turns -0 into 0.
-        Some(format!("at {at}: measured {runs_ms:.0} ms, fitted {} ms", line_ms.round() + 0.0))
+        Some(format!("at {at}: mean {runs_ms:.0} ms, fitted {} ms", line_ms.round() + 0.0))
     }
 
     /// Returns the clause with its remedy. No sweep can add runs to a typed table, so that gets none.
@@ -209,13 +209,13 @@ mod tests {
         for (means, expected) in [
             (
                 [454, 549, 603, 1196, 2077, 3373],
-                "not linear below 300 ms (at 50 ms: measured 454 ms, fitted 310 ms)",
+                "not linear below 300 ms (at 50 ms: mean 454 ms, fitted 310 ms)",
             ),
             (
                 [138, 175, 217, 188, 338, 485],
-                "not linear between 100 ms and 500 ms (at 300 ms: measured 188 ms, fitted 249 ms)",
+                "not linear between 100 ms and 500 ms (at 300 ms: mean 188 ms, fitted 249 ms)",
             ),
-            ([100, 900, 100, 900, 100, 900], "not linear (at 500 ms: measured 100 ms, fitted 589 ms)"),
+            ([100, 900, 100, 900, 100, 900], "not linear (at 500 ms: mean 100 ms, fitted 589 ms)"),
         ] {
             assert_eq!(of_means(means).unwrap(), expected);
         }

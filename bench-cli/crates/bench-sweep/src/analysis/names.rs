@@ -42,14 +42,26 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
 /// Formats the settings of `records`, one string per setting, with differing values separated by `/`. Rarely
 /// used settings are omitted if every run has the default.
 pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
-    const ALWAYS: [&str; 7] =
-        ["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"];
+    settings_with(
+        &["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"],
+        records,
+    )
+}
+
+/// Like [`settings`], for a figure. Readers would take the default topology for that of the node, which may ignore it.
+#[doc(hidden)]
+pub fn main_settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
+    settings_with(&["node_count", "rate", "time_limit", "latency", "nemesis"], records)
+}
+
+/// Formats the settings with the `usual` names, and those that differ from their defaults.
+fn settings_with<'a>(usual: &[&str], records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
     let (records, unknown): (Vec<&RunRecord>, Vec<_>) =
         records.into_iter().partition(|record| record.run.has_settings());
     let default = Settings::default();
     let is_shown = |setting: &&SettingDef| {
         let differs = |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
-        ALWAYS.contains(&setting.name) || records.iter().any(differs)
+        usual.contains(&setting.name) || records.iter().any(differs)
     };
     let values = |setting: &SettingDef| {
         let label = |record: &&RunRecord| match setting.kind {

@@ -18,6 +18,10 @@ use crate::spec::names::distinct;
 use crate::spec::{Limits, Names, Parameter};
 use crate::stats::median::Spread;
 
+/// What tables and plots show in place of the timeout of a node that has none.
+#[doc(hidden)]
+pub const NO_BATCHING: &str = "no batching";
+
 /// All runs of one strategy (or of one other node) under the same settings.
 #[derive(Clone, Debug)]
 pub struct Series<'a> {
@@ -143,6 +147,12 @@ impl<'a> Series<'a> {
                 && record.settings() == self.records[0].settings()
         };
         self.records.iter().all(is_as_it_is)
+    }
+
+    /// Names the value of `record` on the axis. A node that is measured as it is has none.
+    #[doc(hidden)]
+    pub fn label(&self, record: &RunRecord) -> String {
+        if self.is_as_it_is() { NO_BATCHING.to_owned() } else { self.axis.label(&record.run) }
     }
 
     /// Returns the bundled node's strategy, or `None` if the series is for another node.

@@ -35,7 +35,8 @@ impl SweepSpec {
     }
 
     /// Returns whether the node is built by `--source`.
-    pub(crate) fn has_source(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_source(&self) -> bool {
         self.env.iter().any(|variable| variable.name() == SOURCE_VARIABLE)
     }
 

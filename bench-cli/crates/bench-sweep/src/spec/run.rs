@@ -64,7 +64,8 @@ impl RunSpec {
     }
 
     /// Returns whether the two configurations differ at most in their batch timeouts.
-    pub(crate) fn is_on_line_of(&self, other: &RunSpec) -> bool {
+    #[doc(hidden)]
+    pub fn is_on_line_of(&self, other: &RunSpec) -> bool {
         self.strategy == other.strategy
             && self.parameters == other.parameters
             && self.settings == other.settings

@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
-use std::hash::Hasher as _;
+use std::ops::Range;
 
 use bench_harness::address::{Address, NodeId};
-use rustc_hash::{FxHashMap, FxHasher};
+use rustc_hash::FxHashMap;
 use serde::Deserialize;
 
 use crate::store::journal::{Journal, Message};
@@ -14,6 +14,10 @@ use crate::store::journal::{Journal, Message};
 const MAX_MESSAGES: usize = 100_000;
 const MAX_BYTES: usize = 32 << 20;
 
+pub(super) const MS: u64 = 1_000_000;
+/// A message that a node sends within this time of an event is its reaction.
+pub(super) const REACTION: u64 = 5 * MS;
+
 type Link = (NodeId, NodeId);
 
 /// A message between nodes that is no reply. Times are in nanoseconds.
@@ -21,10 +25,12 @@ pub(super) struct Request<'a> {
     pub link: Link,
     pub kind: Cow<'a, str>,
     pub sent: u64,
-    /// Whether it has a `msg_id`, and has arrived.
-    pub expects_reply: bool,
+    pub has_msg_id: bool,
+    pub arrived: Option<u64>,
     /// When its reply has arrived.
     pub answered: Option<u64>,
+    /// When a message has arrived that seems to confirm it, although that has no `in_reply_to`.
+    pub confirmed: Option<u64>,
     /// A hash of its body without the `msg_id`.
     pub content: u64,
     /// The indices of the sender's last request: to any node, on this link, and on this link with this content.
@@ -96,18 +102,22 @@ impl<'a> Exchanges<'a> {
             .chain(exchanges.replies.values_mut())
             .for_each(|times| times.sort_unstable());
         exchanges.link_requests();
+        // A batcher holds a confirmation until its next batch.
+        exchanges.find_confirmations(if journal.has_batches() { u64::MAX } else { REACTION });
         exchanges
     }
 
     fn add_request(&mut self, message: &Message, link: Link, head: Head<'a>) {
-        let content = content(&message.body);
+        let content = message.content_hash();
         self.arrivals.entry((link.1, content)).or_default().extend(message.delivered);
         self.requests.push(Request {
             link,
             kind: head.r#type,
             sent: message.sent,
-            expects_reply: head.msg_id.is_some() && message.delivered.is_some(),
+            has_msg_id: head.msg_id.is_some(),
+            arrived: message.delivered,
             answered: None,
+            confirmed: None,
             content,
             last_of_node: None,
             last_on_link: None,
@@ -126,9 +136,63 @@ impl<'a> Exchanges<'a> {
         }
     }
 
+    /// Pairs each unanswered request with a message of another type that its receiver sends back `within` this time.
+    fn find_confirmations(&mut self, within: u64) {
+        let mut open: FxHashMap<Link, VecDeque<(usize, u64)>> = FxHashMap::default();
+        for index in 0..self.requests.len() {
+            let Request { link: (src, dest), sent, arrived, answered, .. } = self.requests[index];
+            let received = open.entry((dest, src)).or_default();
+            while received.front().is_some_and(|(_, at)| sent.saturating_sub(*at) > within) {
+                received.pop_front();
+            }
+            match received.front() {
+                Some(&(request, at))
+                    if at <= sent && self.requests[request].kind != self.requests[index].kind =>
+                {
+                    self.requests[request].confirmed = arrived;
+                    received.pop_front();
+                }
+                _ if answered.is_none() => {
+                    open.entry((src, dest)).or_default().extend(arrived.map(|at| (index, at)))
+                }
+                _ => {}
+            }
+        }
+    }
+
     /// Lists the requests that were sent before, each with its last copy.
     pub(super) fn repeats(&self) -> impl Iterator<Item = (&Request<'a>, &Request<'a>)> {
         self.requests.iter().filter_map(|request| Some((request, &self.requests[request.last_copy?])))
+    }
+
+    /// Lists the repeats that go on to the end, although newer requests of their type have followed.
+    ///
+    /// A node that sends its whole state on each tick repeats only its latest message. And one that sends a fixed number
+    /// of copies stops.
+    pub(super) fn endless_repeats(&self) -> Vec<&Request<'a>> {
+        let end = self.requests.last().map_or(0, |last| last.sent);
+        let mut spans: FxHashMap<(Link, u64), Range<u64>> = FxHashMap::default();
+        for request in &self.requests {
+            spans.entry((request.link, request.content)).or_insert(request.sent..request.sent).end =
+                request.sent;
+        }
+        let mut repeats = Vec::new();
+        for (request, _) in self.repeats() {
+            let span = &spans[&(request.link, request.content)];
+            let lasts = span.end - span.start;
+            let is_endless = lasts >= (end - span.start) * 3 / 4 && lasts > 2 * self.round_trip;
+            if is_endless && self.is_overtaken(request) {
+                repeats.push(request);
+            }
+        }
+        repeats
+    }
+
+    /// Returns whether another request of the same type has used the link since the last copy of `request`.
+    fn is_overtaken(&self, request: &Request<'_>) -> bool {
+        request.last_on_link.is_some_and(|index| {
+            Some(index) != request.last_copy && self.requests[index].kind == request.kind
+        })
     }
 
     /// Returns whether the sender of `request` had received the same content `within` this time before.
@@ -163,14 +227,4 @@ fn between_nodes(journal: &Journal) -> impl Iterator<Item = (&Message, NodeId)> 
     first.filter_map(
         |message| if let Address::Node(dest) = message.dest { Some((message, dest)) } else { None },
     )
-}
-
-fn content(body: &str) -> u64 {
-    let (before, after) = body.split_once("\"msg_id\":").unwrap_or((body, ""));
-    let mut hasher = FxHasher::default();
-    hasher.write(before.as_bytes());
-    hasher.write(
-        after.trim_start_matches([' ', '-']).trim_start_matches(|c: char| c.is_ascii_digit()).as_bytes(),
-    );
-    hasher.finish()
 }

@@ -108,6 +108,11 @@ impl Causes {
         self.0.iter().find(|explanation| explanation.habit == habit)
     }
 
+    /// Returns the habit that deserves a warning even in a run that passes.
+    pub(crate) fn waste(&self) -> Option<&Explanation> {
+        self.0.iter().find(|cause| cause.habit.is_bug() || cause.habit == Habit::RepeatsBehindBatcher)
+    }
+
     /// Returns the one cause that explains most of `miss`, if any is proven.
     pub fn lead(&self, miss: Miss) -> Option<&Explanation> {
         if miss.has_failed {

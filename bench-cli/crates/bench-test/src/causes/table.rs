@@ -7,16 +7,13 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::{Function, History, OpType};
 use rustc_hash::FxHashMap;
 
-use super::exchange::{Exchanges, Request};
+use super::exchange::{Exchanges, MS, REACTION, Request};
 use super::gap::Gap;
 use super::{Explanation, Habit};
 use crate::explain::spread;
 use crate::routes::Routes;
 use crate::store::journal::Journal;
 
-const MS: u64 = 1_000_000;
-/// A message that a node sends within this time of an event is its reaction.
-const REACTION: u64 = 5 * MS;
 /// Fewer requests show no habit.
 const MIN_REQUESTS: usize = 10;
 
@@ -191,19 +188,36 @@ fn omits_value(run: &Run<'_>) -> Option<Count> {
     Some(Count { percent: ALL, text: spread::in_words(run.history, run.loss?, run.journal)? })
 }
 
-/// Counts the repeats that follow the arrival of a copy. Timers that are a multiple of the latency seem to do so too. But
-/// they also repeat where no copy has arrived, and send no two copies at once.
+/// Counts the repeats that follow the arrival of a copy. Timers that are a multiple of the latency seem to do so too, so
+/// the repeats must also multiply or never end.
 fn forwards_known(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
-    let repeats = exchanges.repeats().count();
-    let at_once = exchanges.repeats().filter(|(request, copy)| request.sent - copy.sent <= REACTION).count();
-    if journal.has_batches() || has_retry_timer(exchanges) || percent(at_once, repeats) < MANY {
+    if journal.has_batches() {
         return None;
     }
-    let percent = exchanges.percent(exchanges.repeats().map(|(request, _)| request));
+    let percent = exchanges.percent(multiplying_copies(exchanges).or_else(|| circulating_copies(exchanges))?);
     let text = format!(
         "{percent:.0} % of the messages forward a value that the node already had. Forward a value only when it is new."
     );
     Some(Count { percent, text })
+}
+
+/// Returns the repeats of a node without a retry timer, if it sends several copies at once. No timer does that.
+fn multiplying_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Request<'e>>> {
+    let repeats: Vec<&Request<'_>> = exchanges.repeats().map(|(request, _)| request).collect();
+    let at_once = exchanges.repeats().filter(|(request, copy)| request.sent - copy.sent <= REACTION).count();
+    (percent(at_once, repeats.len()) >= MANY && !has_retry_timer(exchanges)).then_some(repeats)
+}
+
+/// Returns the endless repeats that wait for no reply, and so are no retries, if many of them follow a copy.
+fn circulating_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Request<'e>>> {
+    let mut repeats = exchanges.endless_repeats();
+    repeats.retain(|request| {
+        let copy = request.last_copy.map(|index| &exchanges.requests[index]);
+        !request.has_msg_id
+            || copy.and_then(|copy| copy.answered).is_some_and(|at| at + REACTION < request.sent)
+    });
+    let prompted = repeats.iter().filter(|request| exchanges.follows_copy(request, REACTION)).count();
+    (percent(prompted, repeats.len()) >= MANY).then_some(repeats)
 }
 
 /// Returns whether some repeats follow no copy, as those of a value's first node do.
@@ -213,25 +227,16 @@ fn has_retry_timer(exchanges: &Exchanges<'_>) -> bool {
     percent(unprompted, exchanges.repeats().count()) >= 1.0
 }
 
-/// Counts the repeats of a type that never gets a reply. A node that sends its whole state on each tick expects none,
-/// but it repeats only its latest message. And one that sends a fixed number of copies stops.
+/// Counts the endless repeats of a type that never gets a reply.
 fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
-    let requests = &exchanges.requests;
-    let end = requests.last().filter(|_| !journal.has_batches() && has_retry_timer(exchanges))?.sent;
-    let answered: BTreeSet<&str> =
-        requests.iter().filter(|request| request.answered.is_some()).map(|request| &*request.kind).collect();
-    let mut spans: FxHashMap<_, (u64, u64)> = FxHashMap::default();
-    for request in requests {
-        spans.entry((request.link, request.content)).or_insert((request.sent, request.sent)).1 = request.sent;
+    if journal.has_batches() || !has_retry_timer(exchanges) {
+        return None;
     }
+    let answered = exchanges.requests.iter().filter(|request| request.answered.is_some());
+    let answered: BTreeSet<&str> = answered.map(|request| &*request.kind).collect();
     let mut by_kind: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
-    for (request, _) in exchanges.repeats() {
-        let (first, last) = spans[&(request.link, request.content)];
-        let is_endless = last - first >= (end - first) * 3 / 4 && last - first > 2 * exchanges.round_trip;
-        let is_overtaken = request
-            .last_on_link
-            .is_some_and(|index| Some(index) != request.last_copy && requests[index].kind == request.kind);
-        if request.expects_reply && is_endless && is_overtaken && !answered.contains(&*request.kind) {
+    for request in exchanges.endless_repeats() {
+        if request.has_msg_id && request.arrived.is_some() && !answered.contains(&*request.kind) {
             by_kind.entry(&request.kind).or_default().push(request);
         }
     }
@@ -246,14 +251,21 @@ fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
 
 /// Lists the requests that are sent again while the reply to their last copy is on its way, each with its delay.
 fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec<u64>) {
-    let early =
-        exchanges.repeats().filter(|(request, copy)| copy.answered.is_some_and(|at| request.sent <= at));
+    let early = exchanges
+        .repeats()
+        .filter(|(request, copy)| copy.answered.or(copy.confirmed).is_some_and(|at| request.sent <= at));
     early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip()
 }
 
-fn repeats_early(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+fn repeats_early(run: &Run<'_>) -> Option<Count> {
+    let Run { journal, exchanges, .. } = run;
+    // A longer wait would not end the repeats of a node that overlooks its confirmations.
+    if never_answers(run).is_some_and(|count| count.percent >= MANY) {
+        return None;
+    }
     let (repeats, delays) = early_repeats(exchanges);
-    let round_trip_ms = (exchanges.round_trip + MS / 2) / MS;
+    // Like Maelstrom's, our network may deliver a fraction of a millisecond early.
+    let round_trip_ms = 2 * exchanges.round_trip.div_ceil(2 * MS);
     // A later repeat has met a slow peer, and one at once is no timeout.
     let after_ms = median_ms(delays).filter(|ms| (1..=round_trip_ms).contains(ms))?;
     let percent = exchanges.percent(repeats);
@@ -290,10 +302,10 @@ fn sends_one_by_one(Run { history, journal, exchanges, routes, .. }: &Run<'_>) -
         return None;
     }
     let requests = &exchanges.requests;
-    let has_company = |request: &&Request<'_>| {
+    let follows_another = |request: &&Request<'_>| {
         request.last_on_link.is_some_and(|index| request.sent - requests[index].sent <= REACTION)
     };
-    let percent = exchanges.percent(requests.iter().filter(has_company));
+    let percent = exchanges.percent(requests.iter().filter(follows_another));
     let text = format!(
         "On each tick, the node sends one value in each message. Send each peer all its values in one message, which saves {percent:.0} %."
     );

@@ -1,12 +1,13 @@
 //! Detects premature retransmissions: requests that are sent again before a reply could have arrived.
+//!
+//! This serves `g-set`. The runs of `broadcast` have their [causes](crate::causes).
 
-use std::hash::Hasher as _;
 use std::time::Duration;
 
 use bench_harness::address::{Address, NodeId};
-use rustc_hash::{FxHashMap, FxHasher};
+use rustc_hash::FxHashMap;
 
-use crate::store::journal::Journal;
+use crate::store::journal::{Journal, Message};
 
 /// A summary of the requests that nodes retransmitted before a reply could have arrived.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -40,7 +41,7 @@ impl Journal {
         /// If a node sends a message within this time of receiving an identical one, it counts as forwarded.
         const FORWARDING_NANOS: u64 = 10_000_000;
         let messages = self.messages().iter().take(MAX_MESSAGES).filter_map(|message| match message.dest {
-            Address::Node(dest) => Some((message, dest, content(&message.body))),
+            Address::Node(dest) => Some((message, dest, content(message))),
             _ => None,
         });
         let messages: Vec<_> = messages.collect();
@@ -71,14 +72,8 @@ impl Journal {
 
 /// Hashes a request's body without its `msg_id`. Returns `None` if the body has no `msg_id`, because the
 /// sender then expects no reply.
-fn content(body: &str) -> Option<RequestContent> {
-    let (before, after) = body.split_once("\"msg_id\":")?;
-    let mut hasher = FxHasher::default();
-    hasher.write(before.as_bytes());
-    hasher.write(
-        after.trim_start_matches([' ', '-']).trim_start_matches(|c: char| c.is_ascii_digit()).as_bytes(),
-    );
-    Some(hasher.finish())
+fn content(request: &Message) -> Option<RequestContent> {
+    request.body.contains("\"msg_id\":").then(|| request.content_hash())
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Which circumstance of a run puts which finding in doubt. `docs/failures.md` shows the same table.
+//! Which circumstance of a run puts which finding in doubt. `INTERNALS.md` shows the same table.
 //!
 //! A circumstance is never a fault of the node, so no fault excuses another. None puts a wrong value in doubt.
 

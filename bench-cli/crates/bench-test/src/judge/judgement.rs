@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn the_manual_shows_each_doubt() {
-        let manual = include_str!("../../../../docs/failures.md");
+        let manual = include_str!("../../../../INTERNALS.md");
         for circumstance in Circumstance::ALL {
             let start = format!("| `{}` |", serde_json::to_value(circumstance).unwrap().as_str().unwrap());
             let end = ["| can pass |", "| undecided |", "| undecided, and so is `soak` |"]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bench_harness::history::{History, OpType, Process};
 
+use super::RunControl;
 use crate::judge::{Cause, Class, Finding};
 use crate::process::orphans;
 
@@ -36,8 +37,9 @@ impl Cut {
 }
 
 /// Returns the number of messages between nodes that a sweep allows the run in `directory`.
-pub(super) fn max_messages(directory: &Path) -> Option<u64> {
-    if !orphans::is_marked() {
+pub(super) fn max_messages(directory: &Path, control: &RunControl) -> Option<u64> {
+    // The trials of a source's constants are disposable runs within the sweep's own process.
+    if !orphans::is_marked() && !control.is_disposable {
         return None;
     }
     std::fs::read_to_string(directory.join(FILE)).ok()?.trim().parse().ok()

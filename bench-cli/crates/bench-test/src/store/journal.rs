@@ -1,5 +1,6 @@
 //! The journal: a record of a run's messages, for the run's page and for explaining anomalies.
 
+use std::hash::Hasher as _;
 use std::sync::Arc;
 
 use bench_harness::address::{Address, ClientId, NodeId};
@@ -10,7 +11,7 @@ use bench_harness::network::{Loss, Lost};
 use bench_harness::payload::Payload;
 use bench_harness::run::Run;
 use node::Time;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHasher};
 use serde_json::Value as Json;
 
 use crate::wire::breach::{self, Breach};
@@ -71,6 +72,16 @@ impl Message {
     /// Returns whether the message is a reply, that is, has an `in_reply_to` field.
     pub fn is_answer(&self) -> bool {
         self.body.contains("\"in_reply_to\"")
+    }
+
+    /// Hashes the body without its `msg_id`, in which the copies of a request may differ.
+    pub(crate) fn content_hash(&self) -> u64 {
+        let (before, after) = self.body.split_once("\"msg_id\":").unwrap_or((&self.body, ""));
+        let after = after.trim_start_matches([' ', '-']).trim_start_matches(|c: char| c.is_ascii_digit());
+        let mut hasher = FxHasher::default();
+        hasher.write(before.as_bytes());
+        hasher.write(after.as_bytes());
+        hasher.finish()
     }
 }
 

@@ -39,7 +39,12 @@ const ERROR_WORDS: [&str; 12] = [
 /// Returns the paragraphs that explain what went wrong in a run, with the likely causes first. Returns no
 /// paragraphs if nothing went wrong.
 pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
-    let traffic = excess_traffic_warning(config, result, measured).unwrap_or_default();
+    paragraphs_with(excess_traffic_warning(config, result, measured), result)
+}
+
+/// Like [`paragraphs`], with the caller's warning about the `traffic` between nodes.
+pub(super) fn paragraphs_with(traffic: Option<String>, result: &TestResult) -> Vec<String> {
+    let traffic = traffic.unwrap_or_default();
     let wrapped = |text: &str| wrap::message(text, explain::width());
     let anomalies = explain::text(&result.history, &result.stories, Some(&result.journal));
     let causes = match result.stories.first() {
@@ -153,13 +158,13 @@ fn excess_traffic_warning(
     premature.or_else(|| message_storm_warning(measured.msgs_per_op()?, settings.node_count))
 }
 
-fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
-    let (flooding, max) = (message_storm::flooding(nodes), message_storm::most_per_operation(nodes));
+pub(super) fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
+    let flooding = message_storm::flooding(nodes);
+    let max = message_storm::most_per_operation(nodes);
     (msgs_per_op > max as f64).then(|| {
         format!(
             "WARN The nodes sent {msgs_per_op:.0} messages per operation. Flooding with acknowledgements needs \
-             {flooding} among {nodes} nodes. Forward a value only when the node first receives it, and \
-             retransmit it only if no answer comes."
+             {flooding} among {nodes} nodes."
         )
     })
 }

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::anchor::Anchor;
 use super::idle_entries;
 use super::{TestCase, Verdict, injections, performance, problems};
-use crate::causes::{CAUSES_FILE, Causes, Explanation, Miss};
+use crate::causes::{CAUSES_FILE, Causes, Miss};
 use crate::challenge::ChallengeVerdict;
 use crate::error::RunError;
 use crate::judge::{Cause, Finding, Judgement, judge};
@@ -169,7 +169,6 @@ impl RunReport {
 
     fn describe(&mut self, run: &ExecutedRun, result: &TestResult) {
         self.warnings = problems::warnings(run, result);
-        self.explanation = problems::paragraphs(&run.spec, result, &run.measurements).join("\n\n");
         if let Some(first) = result.stories.first() {
             self.witnesses = first.moments.iter().map(|op| Witness::new(&result.history, op)).collect();
         }
@@ -185,6 +184,22 @@ impl RunReport {
         let of_challenge = self.case.challenge.and_then(|(challenge, _)| challenge.limits);
         let limits = self.case.limits.and(of_challenge.map(Into::into).unwrap_or_default());
         self.miss = performance::miss(limits, &run.measurements, result.validity);
+        let paragraphs = if routes::exist_in(&result.history) {
+            problems::paragraphs_with(self.traffic_warning(run), result)
+        } else {
+            problems::paragraphs(&run.spec, result, &run.measurements)
+        };
+        self.explanation = paragraphs.join("\n\n");
+    }
+
+    /// Warns of a wasteful habit that is not the verdict's cause. Without such a habit, a storm gets its figure alone.
+    fn traffic_warning(&self, run: &ExecutedRun) -> Option<String> {
+        match self.causes.waste() {
+            Some(waste) => (self.cause() != Some(&waste.text)).then(|| format!("WARN {}", waste.text)),
+            None => {
+                problems::message_storm_warning(run.measurements.msgs_per_op()?, run.spec.settings.node_count)
+            }
+        }
     }
 
     /// Returns the one cause of a failure or of a missed limit, unless the explanation has it already.
@@ -193,21 +208,15 @@ impl RunReport {
         let has_failed = self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
         let lead =
             self.causes.lead(Miss { has_failed, ..self.miss }).filter(|_| self.verdict.blames_node())?;
-        (!self.is_explained(lead)).then_some(&lead.text)
+        (!lead.habit.is_in_timeline()).then_some(&lead.text)
     }
 
-    /// Returns the habits that the messages prove beside that cause.
+    /// Returns the habits that the messages prove, beside that cause and the explanation.
     #[doc(hidden)]
     pub fn other_causes(&self) -> impl Iterator<Item = &str> {
-        let others = self.causes.0.iter().filter(|other| !self.is_explained(other));
+        let others = self.causes.0.iter().filter(|other| !other.habit.is_in_timeline());
+        let others = others.filter(|other| self.causes.waste() != Some(other));
         others.map(|other| other.text.as_str()).filter(|text| Some(*text) != self.cause())
-    }
-
-    fn is_explained(&self, cause: &Explanation) -> bool {
-        use crate::causes::Habit::{RepeatsBehindBatcher, RepeatsEarly};
-        let is_warned_of = matches!(cause.habit, RepeatsEarly | RepeatsBehindBatcher)
-            && self.explanation.contains("such repeats");
-        is_warned_of || cause.habit.is_in_timeline()
     }
 
     fn describe_injections(&mut self, run: &ExecutedRun) {
@@ -299,6 +308,8 @@ impl RunReport {
     fn write_page(&mut self, run: &ExecutedRun) {
         let Ok(result) = &run.result else { return };
         let mut preface = vec![self.injections.as_str(), &self.performance];
+        let waste = self.causes.waste().map(|waste| waste.text.as_str());
+        preface.extend(waste.filter(|text| Some(*text) != self.cause()));
         preface.extend(self.cause().into_iter().chain(self.other_causes()));
         let written = problems::write_page(
             &self.sentence(),

@@ -223,7 +223,17 @@ fn measurements(conclusions: &Conclusions<'_>) -> Markup {
 fn advice(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, first: Option<&Answer>) -> Option<Markup> {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
     let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(&location.folder) });
-    let answers: Vec<Answer> = first.cloned().into_iter().chain(findings::all(conclusions, sweep)).collect();
+    let mut answers = findings::all(conclusions, sweep);
+    if first.is_none() {
+        // The top of the page has these.
+        let shown: Vec<String> =
+            sentences::answer::all(conclusions).iter().map(|line| line.text(conclusions)).collect();
+        for answer in &mut answers {
+            answer.findings.retain(|finding| !shown.iter().any(|line| line.trim() == finding.trim()));
+        }
+        answers.retain(|answer| !answer.findings.is_empty() || !answer.next.is_empty());
+    }
+    answers.splice(0..0, first.cloned());
     if answers.is_empty() {
         return None;
     }
@@ -273,7 +283,7 @@ fn failed(conclusions: &Conclusions<'_>) -> Option<Markup> {
     })
 }
 
-fn failure_table(Section { heading, groups }: &Section<'_>) -> Markup {
+fn failure_table(Section { heading, groups, .. }: &Section<'_>) -> Markup {
     let header = ["status", "reason", "runs"].map(|name| (name, true));
     let rows = html! {
         @for FailureGroup { status, reason, runs } in groups {

@@ -49,7 +49,7 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
 
 fn failed_runs(conclusions: &Conclusions<'_>) -> String {
     let mut text = list(&failures::unreadable(conclusions));
-    for Section { heading, groups } in failures::sections(conclusions) {
+    for Section { heading, groups, .. } in failures::sections(conclusions) {
         let _ = writeln!(text, "{heading}:\n");
         for FailureGroup { status, reason, runs } in groups {
             let links: Vec<String> = runs.iter().map(|(name, record)| link(name, record)).collect();

@@ -25,11 +25,28 @@ pub(crate) fn split_parameters(sheet: &mut Sheet, conclusions: &Conclusions<'_>)
     }
 }
 
+/// Removes the columns that no challenge asks for, where a long answer follows the table.
+pub(crate) fn keep_essential(sheet: &mut Sheet, is_forecast: bool) {
+    if is_forecast && !has_failures(sheet) {
+        sheet.remove(CORRECT);
+    }
+    if has_one_series(sheet) && sheet.rows.len() > 1 {
+        sheet.remove("series");
+    }
+    if sheet.header.iter().any(|title| title == "max") {
+        ["p95", "p99", "busiest"].into_iter().for_each(|title| sheet.remove(title));
+    }
+}
+
+fn has_one_series(sheet: &Sheet) -> bool {
+    sheet.rows.iter().all(|row| row[0] == sheet.rows[0][0])
+}
+
 /// Removes the least important columns until the table fits in `width` characters.
 pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
     for title in ["p99", "busiest", "p95", "series", "bytes/op"] {
         // One node needs no name.
-        if title == "series" && sheet.rows.iter().any(|row| row[0] != sheet.rows[0][0]) {
+        if title == "series" && !has_one_series(sheet) {
             continue;
         }
         if !fits(sheet, width) {

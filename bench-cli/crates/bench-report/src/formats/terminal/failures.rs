@@ -25,10 +25,12 @@ pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize, det
     for problem in failures::unreadable(conclusions) {
         text.push_str(&wrapped(&format!("warning: {problem}"), width));
     }
-    for Section { heading, groups } in failures::sections(conclusions) {
+    for Section { heading, groups, is_in_answer } in failures::sections(conclusions) {
         text.push_str(&wrapped(&format!("{heading}:"), width));
         for group in groups.iter().take(max_reasons) {
-            text.push_str(&wrapped(&format!("  {}", group.text()), width));
+            let reason =
+                if detail == Detail::Short && is_in_answer { group.brief().text() } else { group.text() };
+            text.push_str(&wrapped(&format!("  {reason}"), width));
             let logs = group.runs.iter().map(|(_, record)| &record.measured.log);
             for log in logs.filter(|log| !log.is_empty()).take(max_logs) {
                 let _ = writeln!(text, "    log: {}", directory.join(log).display());

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use bench_harness::plural::count;
 use bench_sweep::analysis::conclusions::{Choice, Curve, Row, RowVerdict};
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, Warning};
+use bench_sweep::spec::SweepSpec;
 use bench_sweep::stats::median::Spread;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
@@ -18,6 +18,8 @@ use crate::sentences::fitted_lines::{self, Lines};
 use crate::tables::{cells, medians};
 
 const MAX_ROWS: usize = 12;
+/// The length of the last screen, without the lines on the report and on the size of the folder.
+const MAX_WORDS: usize = 190;
 
 /// Formats the short summary for a terminal of `width` columns. It has the medians of up to twelve
 /// configurations, the fits with their cause, warnings, failures, and last the recommendations. Log paths are prefixed
@@ -33,11 +35,26 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
     // Beside a forecast, the answer has the figures of the node itself.
     let shown = conclusions.with_lines();
     if shown.runs().design.batcher {
-        text = wrapped("Forecast, with a batcher in front of the node:", width);
+        text = wrapped("Forecast, if your node batched:", width);
     }
     text += &table(shown, width.min(WIDEST));
-    text.extend(fits(shown).iter().chain(&warnings(shown)).map(|line| wrapped(line, width)));
-    text + &failures::render(conclusions, directory, width, Detail::Short)
+    let mut remarks = fits(shown);
+    let mut end: String = warnings(shown).iter().map(|line| wrapped(line, width)).collect();
+    end += &failures::render(conclusions, directory, width, Detail::Short);
+    // A forecast follows a verdict, and may have a second one behind it. The report keeps the lines that find no room.
+    if shown.runs().design.batcher {
+        let answer: usize = answer::all(conclusions).iter().map(|line| words(&line.text(conclusions))).sum();
+        let room = MAX_WORDS.saturating_sub(words(&text) + words(&end) + answer);
+        while remarks.iter().map(|line| words(line)).sum::<usize>() > room {
+            remarks.pop();
+        }
+    }
+    text.extend(remarks.iter().map(|line| wrapped(line, width)));
+    text + &end
+}
+
+fn words(text: &str) -> usize {
+    text.split_whitespace().count()
 }
 
 /// Formats the table of medians, cut to [`MAX_ROWS`], with its caption.
@@ -47,17 +64,17 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
     columns::split_parameters(&mut sheet, conclusions);
     let (all, shown) = (sheet.rows.len(), shown_rows(conclusions));
     sheet.rows = shown.iter().map(|&index| std::mem::take(&mut sheet.rows[index])).collect();
+    if conclusions.runs().spec.as_ref().is_some_and(SweepSpec::has_source) {
+        columns::keep_essential(&mut sheet, conclusions.runs().design.batcher);
+    }
     columns::narrow(&mut sheet, width);
     let rows = conclusions.curves().iter().flat_map(Curve::table_rows);
     let mut caption = match Spread::of(rows.map(|row| row.point.ok as f64)) {
         Some(Spread { max: ..=1.0, .. }) => "Times are in ms.".to_owned(),
-        Some(Spread { min, max, .. }) if min == max => {
-            format!("Each figure is the median of {}. Times are in ms.", count(max as usize, "run"))
-        }
         _ if conclusions.records().iter().any(|record| !record.has_verdict()) => {
-            "Each figure is the median of its rows. Times are in ms.".to_owned()
+            "Medians of the rows; times in ms.".to_owned()
         }
-        _ => "Each figure is the median of the correct runs. Times are in ms.".to_owned(),
+        _ => "Medians of the runs; times in ms.".to_owned(),
     };
     if let Some(marks) = medians::explain_marks(conclusions) {
         caption = format!("{caption} {marks}");

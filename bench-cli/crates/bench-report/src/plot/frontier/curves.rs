@@ -113,9 +113,9 @@ pub(super) fn label(
             if Recommended::at(recommended, curve.series, curve.series.x(record)).is_some() {
                 continue;
             }
-            let label = &curve.series.axis.label(&record.run);
+            let label = &curve.series.label(record);
             let reach = REACH[usize::from(index > 0 && index + 1 < medians.len())];
-            panel.chart.label(at, reach, label, 11, colour);
+            panel.chart.label(at, reach, label, 13, colour);
         }
     }
 }

@@ -28,8 +28,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::limits::Limits;
 use bench_sweep::spec::names::distinct;
 
-/// The size of each chart in pixels.
-const CHART: (i32, i32) = (540, 520);
+const CHART_HEIGHT: i32 = 360;
 /// In a chart narrower than this many pixels, published results are not labelled.
 const MIN_WIDTH_FOR_NAMES: i32 = 400;
 /// The maximum number of published results that are labelled in a chart.
@@ -55,11 +54,10 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         subtitle: &subtitle,
         footer: layout::settings(series),
     };
-    let width = layout::width(page, 2 * (axes::LEFT + CHART.0) + MARGIN);
-    // The two charts are side by side on a screen, and stacked in a column of a paper.
-    let (columns, rows) = if page.width().is_some() { (1, 2) } else { (2, 1) };
-    let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
-    let chart = (chart, layout::height(page, chart, CHART.1));
+    let width = layout::width(page, layout::COLUMN);
+    let chart = (width - axes::LEFT, layout::height(page, width - axes::LEFT, CHART_HEIGHT));
+    // The charts are stacked, so that they fit the column of a post or a paper.
+    let rows = FrontLatency::ALL.len() as i32;
     let legends: Vec<Legend> =
         scene.rows.iter().map(|row| Legend::row(scene.legend(row.clone()), width)).collect();
     let panel_height = CHART_TITLE + chart.1 + axes::BELOW;
@@ -69,9 +67,8 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         for (series, legend) in scene.rows.iter().zip(&legends) {
             legend.draw(canvas, (MARGIN, top));
             top += legend.height();
-            for (index, which) in (0..).zip(FrontLatency::ALL) {
-                let (column, row) = (index % columns, index / columns);
-                let left = MARGIN + axes::LEFT + column * (axes::LEFT + chart.0 + MARGIN);
+            for (row, which) in (0..).zip(FrontLatency::ALL) {
+                let left = MARGIN + axes::LEFT;
                 let top = top + CHART_TITLE + row * panel_height;
                 layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
                 let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
@@ -163,11 +160,11 @@ impl<'a> Scene<'a> {
 
     /// Returns the lines that explain how to read the plot.
     fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
-        let words = distinct(series.iter().map(|series| series.axis.words())).join(" or ");
-        let mut lines = vec![format!(
-            "Lower left is better. Small points are runs; large points are medians, \
-             joined in order of {words}."
-        )];
+        let joined = series.iter().filter(|series| !series.is_as_it_is());
+        let words = distinct(joined.map(|series| series.axis.words())).join(" or ");
+        let order = if words.is_empty() { String::new() } else { format!(", joined in order of {words}") };
+        let mut lines =
+            vec![format!("Lower left is better. Small points are runs; large points are medians{order}.")];
         let limits_both = |limits| FrontLatency::ALL.iter().all(|latency| latency.limit(limits).is_some());
         if self.limits.iter().any(limits_both) {
             lines.push("To pass, a configuration must lie in the shaded area of both charts.".to_owned());

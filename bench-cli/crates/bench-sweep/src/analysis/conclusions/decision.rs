@@ -234,14 +234,15 @@ impl<'a> Decision<'a> {
         (!is_recommended && contender.failure.is_none()).then_some(contender)
     }
 
-    /// Returns a passing configuration with fewer messages than the confirmed one, which the search did not check
+    /// Returns a listed configuration that passes with fewer messages than the confirmed one, which the search did not check
     /// because it leaves no room for another machine or engine.
     pub fn too_tight(&self) -> Option<&Candidate<'a>> {
         let recommended = &self.recommendation()?.best;
         let cheapest = &self.candidates[self.best?];
         let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);
         let is_explained = self.rejections.iter().any(|rejection| rejection.candidate.is(cheapest));
-        (recommended.confirmation.is_some() && is_cheaper && !is_explained).then_some(cheapest)
+        (recommended.confirmation.is_some() && is_cheaper && !is_explained && !cheapest.listed.is_empty())
+            .then_some(cheapest)
     }
 
     /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.

@@ -238,19 +238,21 @@ impl<'a> Conclusions<'a> {
     }
 }
 
-/// Names the patch of each recommendation. The last one, which is that of 3e by default, is `best.patch`.
+/// Names the patch of each recommendation. The last one, which is that of 3e by default, is also `best.patch`.
 fn name_patches(scenarios: &mut [Scenario<'_>], limits: usize) {
+    let decisions = scenarios.iter().flat_map(|scenario| &scenario.decisions);
+    let answers = decisions.filter_map(|decision| decision.recommendation.as_ref());
+    let has_several = answers.filter(|answer| !answer.is_as_written).count() > 1;
     let mut is_last = true;
     for index in (0..limits).rev() {
         for scenario in scenarios.iter_mut().rev() {
             let decision = &mut scenario.decisions[index];
             let title = decision.title().to_owned();
             let Some(recommendation) = &mut decision.recommendation else { continue };
-            let qualifier = match recommendation.confirmation {
-                Some(confirmation) if !confirmation.scenario.is_empty() => Some(&confirmation.scenario),
-                _ if is_last => None,
-                _ => Some(&title),
-            };
+            let of_tune = recommendation.confirmation.map(|confirmation| &confirmation.scenario);
+            let of_tune = of_tune.filter(|flags| !flags.is_empty());
+            let qualifier = of_tune.or((has_several || !is_last).then_some(&title));
+            recommendation.has_main_patch = is_last && of_tune.is_none();
             is_last = false;
             if !recommendation.is_as_written {
                 recommendation.patch = Some(patch_name(qualifier));

@@ -6,6 +6,7 @@ use super::curve::RowVerdict;
 use super::{Candidate, Conclusions, Decision, Scenario, decision, with_partitions};
 use crate::analysis::advice::Verdict;
 use crate::analysis::passing::Judge;
+use crate::analysis::series::NO_BATCHING;
 use crate::analysis::{MetricDef, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
@@ -125,7 +126,7 @@ fn answer_entry<'a>(
     let candidate = recommendation.map(|answer| &answer.best).or_else(|| closest(decision))?;
     let failed = competitor.failure_with_partitions(candidate.run());
     let configuration = match decision.as_it_is() {
-        Some(_) => "no batching".to_owned(),
+        Some(_) => NO_BATCHING.to_owned(),
         None => candidate.assessed.configuration(),
     };
     Some(Entry {
@@ -178,13 +179,17 @@ fn entries_of<'a>(
     points
         .map(|point| Entry {
             sweep: competitor.sweep,
-            name: competitor.name(format!("{} at {}", series.subject, point.label), field),
+            name: competitor.name(configuration(series, &point.label), field),
             runs: series.at(point.x).collect(),
             verdict: None,
             partitioned: None,
             has_failed_elsewhere: series.at(point.x).any(|record| judge.of_failures(&record.run).is_some()),
         })
         .collect()
+}
+
+fn configuration(series: &Series<'_>, value: &str) -> String {
+    if series.is_as_it_is() { NO_BATCHING.to_owned() } else { format!("{} at {value}", series.subject) }
 }
 
 impl<'a> Ranking<'a> {

@@ -25,6 +25,8 @@ pub struct Recommendation<'a> {
     pub partitioned: Option<Partitioned<'a>>,
     /// The name of its patch in the sweep's folder.
     pub patch: Option<String>,
+    /// Whether that patch is also `best.patch`, as the one for the last limits is.
+    pub has_main_patch: bool,
 }
 
 /// A run with partitions, and the command that repeats it.
@@ -58,6 +60,7 @@ impl<'a> Recommendation<'a> {
             confirmation: best.confirmation,
             partitioned: partitioned.map(|record| Partitioned::new(record, sweep)),
             patch: None,
+            has_main_patch: false,
         })
     }
 

@@ -5,8 +5,9 @@ use bench_test::causes::Habit;
 use bench_test::runner::message_storm;
 
 use super::line::{Aim, Line, Sample, rounded};
+use super::listed::missing_rows;
 use super::search::Search;
-use super::steps::{Planner, missing_rows};
+use super::steps::Planner;
 use super::wave::at_timeouts;
 use super::{Abridged, Batch, Halt, Wave};
 use crate::analysis::runs::{Design, Purpose};
@@ -19,7 +20,9 @@ pub const TIMER: &str = "timer";
 
 /// The timeouts of a forecast's line, as multiples of its answer. Longer ones make many nodes retry for minutes.
 const LINE: [f64; 3] = [0.6, 0.8, 1.25];
-pub(super) const LINE_RUNS: usize = LINE.len();
+pub(super) const LINE_TIMEOUTS: usize = LINE.len();
+/// The runs at each of them. With single runs, a slope's margin is many times the slope.
+pub(super) const LINE_RUNS: u32 = 2;
 
 pub(super) const TREE_RUNS: u32 = 2;
 /// If the first timeout on the tree misses the limits, a shorter one is tried.
@@ -33,7 +36,7 @@ impl<'a> Planner<'a> {
         self.batched = self.spec_with_batcher()?;
         let Some(spec) = self.batched.clone() else { return Ok(()) };
         let mut is_confirmed = false;
-        if self.question.freedom.of_timeouts && self.can_probe(&spec) {
+        if self.chooses_batcher_timeouts() && self.can_probe(&spec) {
             for &limits in &self.question.limits {
                 let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
                 is_confirmed |=
@@ -51,6 +54,11 @@ impl<'a> Planner<'a> {
         self.partitions(Design::BATCHER, &spec)
     }
 
+    /// Returns whether the batcher's timeouts are open. A given list is theirs only if the node has no timer of its own.
+    pub(super) fn chooses_batcher_timeouts(&self) -> bool {
+        self.question.freedom.of_timeouts || self.has_timeouts()
+    }
+
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
         let Some(mut spec) =
             self.question.batched.clone().filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
@@ -62,7 +70,7 @@ impl<'a> Planner<'a> {
         }
         let forecast = self.sweep.of_design(Design::BATCHER).map(SweepRuns::attempts).unwrap_or_default();
         let begun = forecast.first().and_then(|attempt| attempt.record.run.parameters.first());
-        let timer = match (begun, self.timer_behind_batcher()) {
+        let timer = match (begun, self.timer_behind_batcher().or_else(|| self.timer_without_batches())) {
             (Some((_, value)), _) => value.to_string(),
             (None, Some(ms)) => format!("{ms}ms"),
             (None, None) => return Ok(None),
@@ -91,7 +99,7 @@ impl<'a> Planner<'a> {
             .map(|attempt| Sample { record: attempt.record, length: attempt.length });
         match fresh.peek() {
             Some(_) => fresh.all(|record| !record.is_ok()),
-            None => samples.any(|sample| sample.is_swamped()),
+            None => samples.any(|sample| sample.spoils_forecast()),
         }
     }
 
@@ -119,6 +127,26 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// Returns a value for a timer that sends each value in a message of its own, if none reaches the limits.
+    ///
+    /// The shortest without a bug leaves most time for the batcher.
+    fn timer_without_batches(&self) -> Option<u64> {
+        let mut attempts = self.sweep.attempts();
+        attempts.retain(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Partitions);
+        // Later rows must not add a forecast to an answer that has been announced.
+        attempts.retain(|attempt| !self.begins_with_answer() || attempt.purpose != Purpose::Grid);
+        let runs: Vec<&RunRecord> = attempts.iter().map(|attempt| attempt.record).collect();
+        let mut missed = self.question.limits.iter();
+        let limits = missed.rfind(|limits| !runs.iter().any(|record| limits.are_met_by(record)))?;
+        let suitable = runs.iter().filter(|record| {
+            let causes = record.causes();
+            causes.of(Habit::SendsOneByOne).is_some()
+                && !causes.0.iter().any(|cause| cause.habit.is_bug())
+                && only_lacks_batching(record, limits)
+        });
+        suitable.filter_map(|record| record.batch_timeout_ms()).min().filter(|_| self.question.is_one_line())
+    }
+
     /// Measures the forecast at the timeouts of its line, after its answer is known.
     pub(super) fn forecast_line(&self) -> Result<(), Halt> {
         match &self.batched {
@@ -132,15 +160,19 @@ impl<'a> Planner<'a> {
     /// Returns the listed runs of the forecast `spec`. Once they have begun, they stay as they are.
     fn line_spec(&self, spec: &SweepSpec) -> anyhow::Result<SweepSpec> {
         let freedom = self.question.freedom;
-        if !(freedom.of_timeouts && self.can_probe(spec)) {
+        if !(self.chooses_batcher_timeouts() && self.can_probe(spec)) {
             return Ok(spec.clone());
         }
         let stored = self.sweep.of_design(Design::BATCHER).filter(|runs| !runs.grid().is_empty());
         let stored = stored.and_then(|runs| runs.spec.as_ref());
-        let mut repetitions = if freedom.of_runs { 1 } else { spec.grid.repetitions };
-        let timeouts: Vec<u64> = match stored {
+        let mut repetitions = if freedom.of_runs { LINE_RUNS } else { spec.grid.repetitions };
+        let mut timeouts: Vec<u64> = match stored {
             Some(stored) => {
-                repetitions = repetitions.max(stored.grid.repetitions);
+                repetitions = if freedom.of_runs {
+                    stored.grid.repetitions
+                } else {
+                    repetitions.max(stored.grid.repetitions)
+                };
                 let values = stored.grid.values(&Parameter::BatchTimeout);
                 values.iter().filter_map(|choice| Some(choice.value.size()? as u64)).collect()
             }
@@ -149,7 +181,6 @@ impl<'a> Planner<'a> {
                 LINE.iter().map(|factor| rounded(factor * center)).collect()
             }
         };
-        let mut timeouts = timeouts;
         timeouts.dedup();
         Ok(at_timeouts(spec, &timeouts, repetitions))
     }

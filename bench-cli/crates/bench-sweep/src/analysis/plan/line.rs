@@ -70,8 +70,8 @@ pub(super) struct Line {
     pub unfinished_ms: Option<f64>,
     /// The timeouts at which the node has failed.
     pub failed_ms: Vec<f64>,
-    /// The shortest timeout at which the node has swamped its batcher. A run of full length would take minutes there.
-    swamped_ms: Option<f64>,
+    /// The shortest timeout at which a run has [spoiled the forecast](Sample::spoils_forecast).
+    spoiled_ms: Option<f64>,
 }
 
 impl Aim {
@@ -91,20 +91,20 @@ impl Sample<'_> {
             && bounds.all(|(metric, limit)| self.value(metric).is_some_and(|value| value < limit))
     }
 
-    /// Returns whether the node's clients wait for its batcher, or it repeats so many requests that even a short run is slow.
-    pub(super) fn is_swamped(&self) -> bool {
-        if self.record.run.has_batcher()
-            && self.length.is_some()
-            && self.record.causes().of(Habit::ClientWaits).is_some()
-        {
-            return true;
+    /// Returns whether this short run shows that a forecast is not worth its runs: the node's clients wait for the batcher,
+    /// or the node repeats so many requests that a run of full length would take minutes.
+    pub(super) fn spoils_forecast(&self) -> bool {
+        /// From about this rate on, simulating a cluster takes longer than running it.
+        const MAX_BYTES_PER_SECOND: f64 = 1e6;
+        if !self.record.run.has_batcher() || self.length.is_none() {
+            return false;
         }
-        let is_slow = |length: Length| {
-            self.record.measured.duration > (length.operations + length.recovery).mul_f64(1.5)
-        };
-        self.record.is_simulated()
-            && self.length.is_some_and(is_slow)
-            && self.record.causes().of(Habit::RepeatsBehindBatcher).is_some()
+        let causes = self.record.causes();
+        let bytes_per_second =
+            MetricDef::BYTES_PER_OP.of(self.record).unwrap_or(0.0) * self.record.settings().rate;
+        let is_swamped =
+            causes.of(Habit::RepeatsBehindBatcher).is_some() && bytes_per_second > MAX_BYTES_PER_SECOND;
+        causes.of(Habit::ClientWaits).is_some() || is_swamped
     }
 
     /// Estimates what a run of full length would have measured.
@@ -128,11 +128,11 @@ impl Line {
     pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
         let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
         let mut line =
-            Line { points: Vec::new(), unfinished_ms: None, failed_ms: Vec::new(), swamped_ms: None };
+            Line { points: Vec::new(), unfinished_ms: None, failed_ms: Vec::new(), spoiled_ms: None };
         for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
-            if sample.is_swamped() {
-                line.swamped_ms = Some(line.swamped_ms.unwrap_or(f64::INFINITY).min(ms as f64));
+            if sample.spoils_forecast() {
+                line.spoiled_ms = Some(line.spoiled_ms.unwrap_or(f64::INFINITY).min(ms as f64));
             }
             if sample.record.is_ok() {
                 by_timeout.entry(ms).or_default().push(sample);
@@ -181,7 +181,7 @@ impl Line {
         let Some(fastest) = self.points.iter().min_by(|a, b| a.latency.total_cmp(&b.latency)) else {
             return Aim::TooSlow;
         };
-        if self.swamped_ms.is_some_and(|ms| ms <= self.points[0].ms) {
+        if self.spoiled_ms.is_some_and(|ms| ms <= self.points[0].ms) {
             return Aim::TooSlow;
         }
         let possible = |load: f64| {
@@ -214,7 +214,7 @@ impl Line {
         let below_unfinished = self.unfinished_ms.map(|ms| ms / MIN_BASE);
         below_slow
             .chain(below_unfinished)
-            .chain(self.swamped_ms.map(|ms| ms / MIN_BASE))
+            .chain(self.spoiled_ms.map(|ms| ms / MIN_BASE))
             .chain(self.below_failures())
             .fold(reach, f64::min)
     }

@@ -13,6 +13,9 @@
 //! | module | what it decides |
 //! |---|---|
 //! | `steps` | the order of the steps, and which a node needs |
+//! | `look` | what the first run of the node as it is written makes needless |
+//! | `listed` | the rows of `sweep.csv` |
+//! | `partitions` | the run with partitions |
 //! | `search` | the probes and the checks along one line |
 //! | `line` | which timeout the runs so far point to |
 //! | `short_runs` | how long a look and a probe last |
@@ -21,7 +24,10 @@
 
 mod forecast;
 mod line;
+mod listed;
+mod look;
 mod outlook;
+mod partitions;
 mod search;
 mod short_runs;
 mod steps;
@@ -161,12 +167,17 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Plan> {
     }
 }
 
+fn varies_only_timeout(spec: &SweepSpec) -> bool {
+    spec.grid
+        .axes
+        .iter()
+        .all(|(parameter, values)| values.len() == 1 || *parameter == Parameter::BatchTimeout)
+}
+
 impl Question {
     /// Returns whether the runs are of a user's node, and differ at most in their timeouts.
     pub fn is_one_line(&self) -> bool {
-        let mut axes = self.spec.grid.axes.iter();
-        self.spec.node != Node::Bundled
-            && axes.all(|(parameter, values)| values.len() == 1 || *parameter == Parameter::BatchTimeout)
+        self.spec.node != Node::Bundled && varies_only_timeout(&self.spec)
     }
 
     pub fn is_as_written(&self, run: &RunSpec) -> bool {

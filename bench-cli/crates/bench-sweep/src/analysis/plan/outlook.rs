@@ -1,6 +1,6 @@
 //! What is expected after the next wave: the steps that an unfinished sweep lacks, and how many runs they take.
 
-use super::forecast::{LINE_RUNS, TREE_RUNS};
+use super::forecast::{LINE_RUNS, LINE_TIMEOUTS, TREE_RUNS};
 use super::search::FRESH_RUNS;
 use super::steps::Planner;
 use super::{Batch, Plan, Question, Wave, plan};
@@ -97,8 +97,9 @@ impl Planner<'_> {
         let mut steps = Vec::new();
         let may_batch = self.batched.is_some()
             || !self.has_timeouts() && self.question.batched.is_some() && !self.is_answered;
-        let will_search =
-            (*can_search && self.has_timeouts() || may_batch) && freedom.of_timeouts && !limits.is_empty();
+        let will_search = (*can_search && self.has_timeouts() && freedom.of_timeouts
+            || may_batch && self.chooses_batcher_timeouts())
+            && !limits.is_empty();
         if will_search && !self.is_answered && !is_checking && wave.batches[0].purpose != Purpose::Partitions
         {
             // The last run is the one with partitions, or stands for the probes.
@@ -118,8 +119,12 @@ impl Planner<'_> {
         if let Some(batched) =
             self.question.batched.as_ref().filter(|_| may_batch && !has_line && !freedom.skips_rest)
         {
-            let repetitions = if freedom.of_runs { 1 } else { batched.grid.repetitions as usize };
-            let planned = if freedom.of_timeouts { LINE_RUNS * repetitions } else { batched.run_count() };
+            let repetitions = if freedom.of_runs { LINE_RUNS } else { batched.grid.repetitions };
+            let planned = if self.chooses_batcher_timeouts() {
+                LINE_TIMEOUTS * repetitions as usize
+            } else {
+                batched.run_count()
+            };
             steps.push((Missing::Forecast(RunCount { done: 0, planned }), planned));
         }
         if self.expects_tree()

@@ -115,7 +115,7 @@ impl<'a> Search<'a> {
             if self.design == Design::BATCHER && self.run.engine == EngineKind::Simulated && known.is_empty()
             {
                 let first = self.probes_at(&timeouts[..1])?;
-                if first.iter().any(Sample::is_swamped) {
+                if first.iter().any(Sample::spoils_forecast) {
                     return Ok(first);
                 }
             }

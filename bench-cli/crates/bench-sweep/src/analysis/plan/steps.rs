@@ -1,30 +1,17 @@
 //! The order of a sweep's steps.
 
-use std::collections::HashSet;
-
-use bench_test::causes::Habit;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::list::Choice;
 use bench_test::options::value::Value;
 
 use super::line::{Aim, Line, Sample};
+use super::listed::missing_rows;
+use super::look::FAR_OFF;
 use super::search::{Found, Search};
-use super::short_runs::{ShortRun, saves_time};
-use super::{Abridged, Batch, Halt, Question, Wave};
-use crate::analysis::conclusions::{self, Candidate, Decision, is_tried_with_partitions, with_partitions};
+use super::{Abridged, Halt, Question, varies_only_timeout};
+use crate::analysis::conclusions::{self, Candidate, Decision, is_tried_with_partitions};
 use crate::analysis::runs::{Design, Purpose};
-use crate::analysis::{Conclusions, MetricDef, SweepRuns, View, conclude};
-use crate::record::RunRecord;
+use crate::analysis::{Conclusions, SweepRuns, View, conclude};
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
-
-/// A run that exceeds a limit by this factor needs no repetition.
-const CLEAR_MISS: f64 = 1.25;
-/// The same for a look, which reads messages a fifth too high.
-const CLEAR_MISS_OF_LOOK: f64 = 1.5;
-
-/// A node that exceeds the limit on messages by this factor makes each further run slow, and none would pass.
-const FAR_OFF: f64 = 10.0;
 
 /// One walk through the steps.
 pub(super) struct Planner<'a> {
@@ -94,16 +81,11 @@ impl<'a> Planner<'a> {
 
     pub(super) fn can_probe(&self, spec: &SweepSpec) -> bool {
         let limits = &self.question.limits;
-        let is_one_line = spec
-            .grid
-            .axes
-            .iter()
-            .all(|(parameter, values)| values.len() == 1 || *parameter == Parameter::BatchTimeout);
         // A short run may end before the first fault.
         let is_steady = spec.first_run().is_ok_and(|run| {
             run.settings.nemesis.faults.is_empty() && run.settings.workload.has_stable_latencies()
         });
-        is_one_line
+        varies_only_timeout(spec)
             && is_steady
             && spec.grid.sample.is_none()
             && !limits.is_empty()
@@ -119,17 +101,6 @@ impl<'a> Planner<'a> {
             Value::Duration(timeout) if name == BATCH_TIMEOUT => Some(timeout.as_millis() as u64),
             _ => None,
         })
-    }
-
-    /// Returns the first listed run of the node as it is written.
-    fn run_as_written(&self) -> anyhow::Result<Option<RunSpec>> {
-        let mut runs = self.question.spec.runs()?.into_iter();
-        Ok(runs.find(|run| run.batch_timeout.is_none() || self.question.is_as_written(run)))
-    }
-
-    pub(super) fn row_as_written(&self) -> Option<&'a RunRecord> {
-        let mut rows = self.sweep.grid().iter().filter(|row| row.run.repetition == 1);
-        rows.find(|row| row.run.batch_timeout.is_none() || self.question.is_as_written(&row.run))
     }
 
     fn look_and_search(&mut self) -> Result<(), Halt> {
@@ -161,22 +132,10 @@ impl<'a> Planner<'a> {
             self.found.extend(found);
         }
         self.searched.push(Design::OWN);
-        let is_hopeless =
-            |found: &Found| matches!(found.aim, Aim::TooCostly(_)) && found.line.delays_nothing();
-        let is_far_off = |found: &Found| {
-            matches!(found.aim, Aim::TooCostly(_))
-                && found.line.points.iter().all(|point| point.cost >= FAR_OFF)
-        };
         if self.found.iter().any(|found| found.line.points.is_empty()) {
             self.examine_failure()?;
-        } else if self.question.freedom.of_runs
-            && self.found.len() == self.question.limits.len()
-            && self.found.iter().all(is_hopeless)
-        {
-            self.abridged = Some(Abridged::NoBatchTimeout);
-        } else if self.question.freedom.of_runs && !self.found.is_empty() && self.found.iter().all(is_far_off)
-        {
-            self.abridged = Some(Abridged::ClearMiss);
+        } else if self.question.freedom.of_runs {
+            self.abridged = self.why_no_value_passes();
         }
         if self.abridged.is_none() && self.question.freedom.skips_rest {
             self.abridged = Some(Abridged::OnRequest);
@@ -184,86 +143,17 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Returns whether the look has far too many messages because of a bug that its timer cannot mend.
-    pub(super) fn has_hopeless_bug(&self) -> bool {
-        let is_lasting =
-            |habit: Habit| habit.is_bug() && !(habit == Habit::RepeatsEarly && self.has_timeouts());
-        let Some(look) = self.look.filter(|_| self.question.freedom.of_runs) else { return false };
-        let is_far_off = |limits: &Limits| {
-            look.record
-                .msgs_per_op()
-                .zip(limits.msgs_per_op)
-                .is_some_and(|(sent, limit)| sent >= FAR_OFF * limit)
-        };
-        self.question.limits.iter().all(is_far_off)
-            && look.record.causes().0.iter().any(|cause| is_lasting(cause.habit))
-    }
-
-    /// Returns a short run of the node as it is written, or its first row where that costs little more.
-    fn look(&self) -> Result<Option<Sample<'a>>, Halt> {
-        const NOTE: &str = "look: the node as it is written";
-        let Question { spec, limits, .. } = self.question;
-        let Some(full) = self.run_as_written()? else { return Ok(None) };
-        let short = ShortRun::Look.of(&full, limits, spec.seed);
-        let row = self.row_as_written().map(|record| Sample { record, length: None });
-        let look =
-            Search::new(self.sweep, Design::OWN, spec.clone(), limits[0])?.short_sample(&short).or(row);
-        if look.is_some() || !self.sweep.searched.is_empty() {
-            return Ok(look);
+    /// Returns why the listed runs are needless, if the probes have shown that.
+    fn why_no_value_passes(&self) -> Option<Abridged> {
+        if self.found.is_empty() || !self.found.iter().all(|found| matches!(found.aim, Aim::TooCostly(_))) {
+            return None;
         }
-        // Maelstrom takes as long to start and to recover as a short run saves.
-        let mut batch = if full.engine == EngineKind::Maelstrom || !saves_time(&short, &full) {
-            Batch::new(Design::OWN, Purpose::Grid, spec.clone(), vec![full])
-        } else {
-            Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])?
-        };
-        batch.max_messages = self.max_messages().filter(|_| batch.is_short() || !self.has_timeouts());
-        Err(Halt::Run(Wave::new(NOTE, batch)))
-    }
-
-    /// Repeats at full length what a short run has found wrong, and ends the sweep if that fails too.
-    fn examine_failure(&mut self) -> Result<(), Halt> {
-        let Some(run) = self.run_as_written()? else { return Ok(()) };
-        let Some(row) = self.row_as_written() else {
-            let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), vec![run]);
-            return Err(Halt::Run(Wave::new("look: the node as it is written, at full length", batch)));
-        };
-        if row.is_result() && !row.is_ok() && self.question.ends_at_failure {
-            self.abridged = Some(Abridged::Fails);
+        let has_all_limits = self.found.len() == self.question.limits.len();
+        if has_all_limits && self.found.iter().all(|found| found.line.delays_nothing()) {
+            return Some(Abridged::NoBatchTimeout);
         }
-        Ok(())
-    }
-
-    /// Makes the listed runs of a node without a timeout, unless one shows a clear miss.
-    fn measure_without_timeout(&mut self) -> Result<(), Halt> {
-        let misses_by = |record: &RunRecord, factor: f64| {
-            let loads = self.question.limits.iter().map(|limits| limits.goal().loads(&[record]));
-            loads.into_iter().all(|loads| {
-                loads
-                    .iter()
-                    .any(|(metric, load)| *load >= factor && !(metric.is_latency() && record.is_late()))
-            })
-        };
-        let is_clear = match (self.row_as_written(), self.look) {
-            (Some(row), _) if row.is_result() && !row.is_ok() => {
-                return self.examine_failure().and_then(|()| self.listed());
-            }
-            (Some(row), _) => misses_by(row, CLEAR_MISS),
-            (None, look) => look.is_some_and(|look| misses_by(look.record, CLEAR_MISS_OF_LOOK)),
-        };
-        if is_clear {
-            self.abridged = Some(Abridged::ClearMiss);
-            return Ok(());
-        }
-        self.listed()
-    }
-
-    /// Returns the number of messages with which a run has clearly missed every limit on them, however it goes on.
-    fn max_messages(&self) -> Option<u64> {
-        let limits: Option<Vec<f64>> = self.question.limits.iter().map(|limits| limits.msgs_per_op).collect();
-        let settings = self.question.spec.first_run().ok()?.settings;
-        let operations = settings.rate * settings.time_limit.as_secs_f64();
-        Some((CLEAR_MISS * limits?.into_iter().reduce(f64::max)? * operations).ceil() as u64)
+        let mut points = self.found.iter().flat_map(|found| &found.line.points);
+        points.all(|point| point.cost >= FAR_OFF).then_some(Abridged::ClearMiss)
     }
 
     /// Searches a line that the grid has yet to measure, or has measured since. Returns `None` if an earlier command has.
@@ -378,150 +268,10 @@ impl<'a> Planner<'a> {
         Ok(best.map(|(_, search)| search))
     }
 
-    /// Returns the listed runs that are wanted and have not been made.
-    pub(super) fn missing_listed(&self) -> anyhow::Result<Vec<RunSpec>> {
-        if !self.question.is_listed {
-            return Ok(Vec::new());
-        }
-        match (self.abridged, self.row_as_written()) {
-            (None, _) => missing_rows(self.sweep, &self.question.spec),
-            (Some(_), Some(_)) => Ok(Vec::new()),
-            (Some(_), None) => Ok(Vec::from_iter(self.run_as_written()?)),
-        }
-    }
-
-    fn listed(&self) -> Result<(), Halt> {
-        let runs = self.missing_listed()?;
-        if runs.is_empty() { Ok(()) } else { Err(Halt::Run(Wave::new("", self.rows(runs)))) }
-    }
-
-    fn rows(&self, runs: Vec<RunSpec>) -> Batch {
-        let is_lost = matches!(self.abridged, Some(Abridged::ClearMiss | Abridged::NoBatchTimeout));
-        let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs);
-        Batch { max_messages: self.max_messages().filter(|_| is_lost), ..batch }
-    }
-
-    /// Halts until `sweep.csv` has a row, without which no other command can read the sweep.
-    fn first_row(&self) -> Result<(), Halt> {
-        self.cheap_row()?.map_or(Ok(()), |batch| Err(Halt::Run(Wave::new("", batch))))
-    }
-
-    /// Returns a listed run if there is no row yet: the node as it is written, unless that would take long.
-    fn cheap_row(&self) -> anyhow::Result<Option<Batch>> {
-        if !self.sweep.grid().is_empty() {
-            return Ok(None);
-        }
-        let messages = self.look.and_then(|look| MetricDef::MSGS_PER_OP.of(look.record));
-        let is_heavy =
-            self.question.limits.iter().any(|limits| {
-                messages.zip(limits.msgs_per_op).is_some_and(|(sent, limit)| sent > 2.0 * limit)
-            });
-        let mut runs = self.question.spec.runs()?;
-        runs.retain(|run| run.repetition == 1);
-        let written = self.run_as_written()?.filter(|_| !is_heavy || self.abridged.is_some());
-        Ok(written.or_else(|| runs.get(runs.len() / 2).cloned()).map(|run| self.rows(vec![run])))
-    }
-
-    /// Fills the wave of a check with the runs that the answer needs too, which saves a round.
-    fn with_further_runs(&self, halt: Halt) -> Halt {
-        let Halt::Run(mut wave) = halt else { return halt };
-        let Some(check) = wave.batches.iter().find(|batch| batch.purpose == Purpose::Check) else {
-            return Halt::Run(wave);
-        };
-        let spec = SweepSpec {
-            seed: self.question.spec.seed,
-            limits: self.question.spec.limits.clone(),
-            ..check.spec.clone()
-        };
-        let partitioned = self.missing_partitions(check.design, &spec, &check.runs[0], &check.spec.limits[0]);
-        let partitions = partitioned
-            .map(|run| Batch::like(check.design, Purpose::Partitions, &spec, vec![run]))
-            .transpose();
-        match (partitions, self.cheap_row()) {
-            (Ok(partitions), Ok(row)) => wave.batches.extend(partitions.into_iter().chain(row)),
-            (Err(error), _) | (_, Err(error)) => return Halt::Invalid(error),
-        }
-        Halt::Run(wave)
-    }
-
-    /// Measures the values of the source, if the grid lacks them.
-    fn as_written(&self) -> Result<(), Halt> {
-        let Question { spec, can_search, .. } = self.question;
-        if self.question.written.is_empty() || !can_search || !self.sweep.grid().iter().any(RunRecord::is_ok)
-        {
-            return Ok(());
-        }
-        let mut written = spec.clone();
-        for (parameter, choices) in &mut written.grid.axes {
-            let Some((_, value)) = self.question.written.iter().find(|(name, _)| name == parameter.name())
-            else {
-                continue;
-            };
-            // The node gets a value as the user has spelled it.
-            let listed = choices.iter().find(|choice| choice.value == *value).cloned();
-            *choices = vec![listed.unwrap_or_else(|| Choice::from(value.clone()))];
-        }
-        let listed: HashSet<_> = self.sweep.grid().iter().map(|row| row.run.configuration()).collect();
-        let measured: HashSet<_> = self.sweep.as_written().iter().map(|record| record.run.slot()).collect();
-        let mut runs = written.runs()?;
-        runs.retain(|run| !listed.contains(&run.configuration()) && !measured.contains(&run.slot()));
-        if runs.is_empty() {
-            return Ok(());
-        }
-        let batch = Batch::like(Design::OWN, Purpose::AsWritten, spec, runs)?;
-        Err(Halt::Run(Wave::new("for comparison: the source as it is written", batch)))
-    }
-
-    /// Runs the answers to 3d and 3e with partitions, since both challenges build on 3c.
-    pub(super) fn partitions(&self, design: Design, spec: &SweepSpec) -> Result<(), Halt> {
-        let mut runs = Vec::new();
-        for (_, decision) in self.conclude(design).iter().flat_map(Conclusions::decisions) {
-            let answer = decision
-                .recommendation()
-                .filter(|answer| answer.confirmation.is_some() || !self.awaits_grid(design));
-            let run = answer
-                .and_then(|answer| self.missing_partitions(design, spec, answer.run(), decision.limits()));
-            runs.extend(run.filter(|run| !runs.contains(run)));
-        }
-        if runs.is_empty() {
-            return Ok(());
-        }
-        Err(Halt::Run(Wave::new(
-            "check: with partitions",
-            Batch::like(design, Purpose::Partitions, spec, runs)?,
-        )))
-    }
-
-    fn awaits_grid(&self, design: Design) -> bool {
-        design == Design::OWN && self.missing_listed().is_ok_and(|runs| !runs.is_empty())
-    }
-
-    /// Returns the run with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.
-    fn missing_partitions(
-        &self,
-        design: Design,
-        spec: &SweepSpec,
-        run: &RunSpec,
-        limits: &Limits,
-    ) -> Option<RunSpec> {
-        let is_needed = !limits.challenge().is_empty() && is_tried_with_partitions(&self.question.spec);
-        let mut run = with_partitions(run).filter(|_| is_needed)?;
-        run.seed = run.engine.takes_seed().then(|| run.seed_from(spec.seed));
-        self.sweep.of_design(design).and_then(|runs| runs.partitioned(&run)).is_none().then_some(run)
-    }
-
     pub(super) fn conclude(&self, design: Design) -> Option<Conclusions<'a>> {
         let runs = self.sweep.of_design(design).filter(|runs| !runs.rows().is_empty())?;
         Some(conclusions::conclude(runs, View::new(&self.question.limits)))
     }
-}
-
-/// Returns the runs of `spec` that are no rows of `runs` yet.
-pub(super) fn missing_rows(runs: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Vec<RunSpec>> {
-    let rows: HashSet<_> = runs.grid().iter().map(|row| row.run.slot()).collect();
-    let mut missing = spec.runs()?;
-    missing.retain(|run| !rows.contains(&run.slot()));
-    Ok(missing)
 }
 
 /// Returns the timeout around which to probe first.

@@ -28,7 +28,7 @@ fn a_bend_is_reported_where_the_line_is_furthest_off() {
     let warnings = messages(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
     assert!(
         warnings
-            == ["hub, max: not linear (at 400 ms: measured 605 ms, fitted 1086 ms); try --fit-range 50..400"],
+            == ["hub, max: not linear (at 400 ms: mean 605 ms, fitted 1086 ms); try --fit-range 50..400"],
         "{warnings:?}"
     );
 }

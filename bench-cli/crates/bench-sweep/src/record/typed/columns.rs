@@ -73,7 +73,9 @@ impl Column {
         let names_designs = is_full && !self.is_numeric(rows) && !counts.keys().all(is_outcome);
         self.varies(rows)
             && match is_leading {
-                true => is_needed || is_full && counts.len() < rows.len(),
+                true => {
+                    is_needed || is_full && (counts.len() < rows.len() || self.heading.name() == "design")
+                }
                 false => {
                     is_needed && self.is_grid(rows) || names_designs && (is_needed || self.is_grid(rows))
                 }

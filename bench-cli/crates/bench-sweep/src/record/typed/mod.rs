@@ -65,7 +65,7 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
 
 /// Like [`read`], for the `text` of a file with this `name`.
 pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
-    let (text, withdrawn) = withdrawn::remove(text);
+    let (text, withdrawn) = withdrawn::remove(&text.chars().map(halfwidth).collect::<String>());
     let (tables, main) = tables::find(&text).context(
         "no header line found above a row of numbers; begin with a line such as: timeout (ms),msgs/op,median,max",
     )?;
@@ -103,6 +103,14 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
         lists.map(|(title, list)| format!("{title} {}", first_names(&list, MAX_LISTED))).collect();
     notes.extend(note_on_unknown_words(&records));
     Ok(TypedTable { records, axis: axis.map(|column| Parameter::User(column.heading.name())), notes })
+}
+
+/// Converts the fullwidth forms of ASCII characters, which East Asian keyboards type.
+fn halfwidth(letter: char) -> char {
+    match letter {
+        '！'..='～' => char::from(b'!' + (u32::from(letter) - u32::from('！')) as u8),
+        _ => letter,
+    }
 }
 
 /// Says which rows cannot be recommended, and what to write instead.

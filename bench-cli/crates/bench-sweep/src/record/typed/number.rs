@@ -1,5 +1,7 @@
 //! Parses numbers as people type them: with a unit, thousands separators or a decimal comma.
 
+use crate::analysis::series::NO_BATCHING;
+
 /// Returns the milliseconds in one `unit`, if it is a unit of time.
 pub(super) fn unit_in_ms(unit: &str) -> Option<f64> {
     match unit {
@@ -26,6 +28,9 @@ pub(super) struct Quantity {
 
 impl Quantity {
     pub(super) fn parse(cell: &str) -> Option<Quantity> {
+        if cell.eq_ignore_ascii_case(NO_BATCHING) {
+            return Some(Quantity { digits: "0".to_owned(), unit: Some(1.0) });
+        }
         let cell = cell.trim_start_matches(['~', '≈', '+', ' ']).to_lowercase();
         let cell = cell.trim_end_matches(|c: char| !c.is_alphanumeric());
         let (number, unit) =

@@ -96,7 +96,7 @@ pub(super) fn drive(
     if let Some(plan) = &control.plan {
         driver.run.set_plan(Plan::clone(plan));
     }
-    driver.max_messages = budget::max_messages(&spec.directory);
+    driver.max_messages = budget::max_messages(&spec.directory, control);
     driver.prepare_data_folder()?;
     testbed.machine.include(control.dependencies());
     testbed.machine.disable(control.has(PlanOption::BlockingStdin).then_some(simtime::Shortcut::GoStdin));

@@ -17,7 +17,7 @@ use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
 use crate::parallel::{cores, in_parallel};
-use crate::runner::{Measurements, RunControl, execute, probe};
+use crate::runner::{Measurements, RunControl, budget, execute, probe};
 use crate::signals;
 use crate::source::builds::unreached;
 use crate::source::constant::Constant;
@@ -36,6 +36,10 @@ const MAX_STRETCH_IN_REAL_TIME: f64 = 2.5;
 
 /// A long trial lowers the rate to cost no more than a short one, but keeps this many operations per second to batch.
 const MIN_RATE: f64 = 25.0;
+
+/// A trial's clients stop once the nodes have sent this many messages for each planned operation. That is over three times
+/// the highest limit of a challenge, and a node that sends more would take minutes for its trials.
+const MAX_MESSAGES_PER_OPERATION: f64 = 100.0;
 
 /// In real time, nodes mostly wait.
 const REAL_RUNS_PER_CORE: usize = 2;
@@ -91,6 +95,8 @@ impl Trial<'_> {
 struct Figures {
     msgs_per_op: f64,
     latencies: Option<Quantiles>,
+    /// Whether it has used up its messages. A timer then has a larger share of them than in a whole run.
+    is_cut_short: bool,
 }
 
 impl Figures {
@@ -105,7 +111,8 @@ impl Figures {
 
     fn describe(&self) -> String {
         let latencies = self.latencies.map(|ms| format!(", median {} ms, max {} ms", ms.median, ms.max));
-        format!("{:.2} msgs/op{}", self.msgs_per_op, latencies.unwrap_or_default())
+        let remark = if self.is_cut_short { " (cut short)" } else { "" };
+        format!("{:.2} msgs/op{}{remark}", self.msgs_per_op, latencies.unwrap_or_default())
     }
 }
 
@@ -295,7 +302,8 @@ impl Source {
     fn figures(&self, node: NodeCommand, settings: &Settings, clock: ClockKind) -> anyhow::Result<Figures> {
         let measured = measure(&self.folder, node, settings.clone(), clock)?;
         let msgs_per_op = measured.msgs_per_op().context("the node was sent no operation")?;
-        Ok(Figures { msgs_per_op, latencies: measured.stable_latencies })
+        let is_cut_short = measured.server_messages >= max_messages(settings);
+        Ok(Figures { msgs_per_op, latencies: measured.stable_latencies, is_cut_short })
     }
 }
 
@@ -325,6 +333,13 @@ fn long_settings(short: &Settings, stretch: f64, clock: ClockKind) -> Settings {
     }
 }
 
+fn max_messages(settings: &Settings) -> u64 {
+    /// So many messages take about a second to simulate, so cutting them short would save nothing.
+    const MIN_MESSAGES: u64 = 30_000;
+    let operations = settings.rate * settings.time_limit.as_secs_f64();
+    MIN_MESSAGES.max((MAX_MESSAGES_PER_OPERATION * operations) as u64)
+}
+
 pub(super) fn fastest_clock() -> ClockKind {
     if probe::can_simulate().is_ok() { ClockKind::Simulated } else { ClockKind::Real }
 }
@@ -337,6 +352,7 @@ fn measure(
     clock: ClockKind,
 ) -> anyhow::Result<Measurements> {
     let mut folder = tempfile::Builder::new().prefix("trial-").tempdir_in(tree::parent(builds))?;
+    std::fs::write(folder.path().join(budget::FILE), max_messages(&settings).to_string())?;
     let config = TestConfig {
         names: node_names(settings.node_count),
         settings,

@@ -60,7 +60,7 @@ fn a_forecast_repeats_no_run_that_has_lost() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
     let probe = "1 Probe with a batcher";
     let check = "4 Check with a batcher + 1 Partitions with a batcher + 1 Grid";
-    assert_eq!(sweep.waves, ["1 Probe", probe, probe, check, "3 Grid with a batcher"]);
+    assert_eq!(sweep.waves, ["1 Probe", probe, probe, check, "6 Grid with a batcher"]);
     assert!((180..=200).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
 }
 
@@ -132,7 +132,26 @@ fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
     };
     let sweep = Sweep::with_timer(100, 1).finished(&retries);
     assert_eq!(sweep.abridged, Some(Abridged::NoBatchTimeout), "{:?}", sweep.waves);
-    assert!(sweep.answer_ms().is_some() && sweep.run_count() <= 20, "{:?}", sweep.waves);
+    assert!(sweep.answer_ms().is_some() && sweep.run_count() <= 23, "{:?}", sweep.waves);
+}
+
+#[test]
+fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts() {
+    let one_by_one = |run: RunSpec| {
+        if run.has_batcher() {
+            return unbatched(run);
+        }
+        measure(run, |ms| (45.0, 300.0 + 2.0 * ms), 0.003).with(|record| {
+            let cause = Explanation { habit: Habit::SendsOneByOne, percent: 80, text: String::new() };
+            Distribution::set_causes(&mut record.measured.distribution, Causes(vec![cause]));
+        })
+    };
+    for (own_ms, is_open) in [(120, true), (700, true), (120, false)] {
+        let mut sweep = Sweep::with_timer(own_ms, 1);
+        sweep.question.freedom.of_timeouts = is_open;
+        let sweep = sweep.finished(&one_by_one);
+        assert!(sweep.answer_ms().is_some() && sweep.attempts.checks.is_empty(), "{:?}", sweep.waves);
+    }
 }
 
 #[test]

@@ -1,140 +1,23 @@
 //! Every attempt of a sweep, each with its purpose and its design. This is the only input of
 //! [`conclude`](super::conclude).
 
-use std::collections::HashSet;
-use std::path::Path;
-use std::path::PathBuf;
-use std::time::Duration;
+mod attempt;
+mod failure;
 
-use bench_harness::settings::Settings;
+use std::path::{Path, PathBuf};
+
 use bench_test::options::usage::PROGRAM;
 use bench_test::options::value::Value;
 use bench_test::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
+pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
+pub use self::failure::{Failure, FailureKind};
 use super::Goal;
 use super::plan::{Abridged, Freedom};
+use crate::record::RunRecord;
 use crate::record::attempts::{Replaced, RetryReason};
-use crate::record::{Quantile, RunRecord, Status};
-use crate::spec::run::ConfigurationId;
 use crate::spec::{Limits, RunSpec, SweepSpec};
-
-/// Why a run was made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Purpose {
-    /// A row of `sweep.csv`. Only these runs are fitted.
-    Grid,
-    /// The values that the source has, if the grid lacks them.
-    AsWritten,
-    /// A short run, which only chooses what to measure next. Its record has the settings of a full one.
-    Probe,
-    /// A value between or beyond those of the grid.
-    Search,
-    /// A fresh run of the search's best value.
-    Check,
-    /// The recommended value, with partitions.
-    Partitions,
-    /// A run of the command `confirm`.
-    Confirm,
-    /// A failed run in a folder from which `tune` or `merge` has taken the rows.
-    Inherited,
-}
-
-/// How a forecast changes the node that the user has asked about. By default, it does not.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Design {
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub batcher: bool,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub tree4: bool,
-}
-
-impl Design {
-    pub const OWN: Design = Design { batcher: false, tree4: false };
-    pub const BATCHER: Design = Design { batcher: true, tree4: false };
-
-    #[must_use]
-    pub fn on_tree(self) -> Design {
-        Design { tree4: true, ..self }
-    }
-
-    /// Names the design as the end of a phrase, which is empty for the node's own.
-    pub fn suffix(self) -> &'static str {
-        match (self.batcher, self.tree4) {
-            (false, false) => "",
-            (true, false) => " with a batcher",
-            (false, true) => " on tree4",
-            (true, true) => " with a batcher on tree4",
-        }
-    }
-}
-
-/// The two phases of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Length {
-    pub operations: Duration,
-    pub recovery: Duration,
-}
-
-impl Length {
-    pub fn of(settings: &Settings) -> Length {
-        Length { operations: settings.time_limit, recovery: settings.recovery }
-    }
-
-    /// Returns for how long a timer ticks, for each second of operations.
-    pub(crate) fn stretch(self) -> f64 {
-        (self.operations + self.recovery).div_duration_f64(self.operations)
-    }
-}
-
-/// One execution of a run.
-#[derive(Clone, Copy, Debug)]
-pub struct Attempt<'a> {
-    /// Its log is relative to the sweep's folder.
-    pub record: &'a RunRecord,
-    pub purpose: Purpose,
-    pub design: Design,
-    /// Why a later attempt has replaced it, if one has.
-    pub retried: Option<RetryReason>,
-    /// How long a probe has lasted.
-    pub length: Option<Length>,
-}
-
-/// An [`Attempt`] that owns its record.
-#[derive(Clone, Debug)]
-pub struct StoredAttempt {
-    pub record: RunRecord,
-    pub purpose: Purpose,
-    pub design: Design,
-    pub retried: Option<RetryReason>,
-    pub length: Option<Length>,
-}
-
-/// An attempt that was not correct.
-#[derive(Clone, Copy, Debug)]
-pub struct Failure<'a> {
-    pub kind: FailureKind,
-    pub attempt: Attempt<'a>,
-    /// Whether the same run was attempted again, and did not fail then.
-    pub did_not_repeat: bool,
-}
-
-/// What a failure means for the sweep. That depends on its configuration, and not on the purpose of its run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FailureKind {
-    /// The node failed at a value of the grid.
-    Grid,
-    /// The node failed with the values that its source has.
-    AsWritten,
-    /// One of those two, but the failure did not repeat.
-    Flaky,
-    /// The node failed at a value that only the search tried, with partitions, or in a forecast.
-    Explored,
-    /// The attempt says nothing about this build of the node.
-    NoResult,
-}
 
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
@@ -412,116 +295,5 @@ impl SweepRuns {
     pub fn lacks_as_written(&self) -> bool {
         let is_planned = self.patch_base.is_some() && !self.written.is_empty();
         is_planned && !self.as_written().iter().any(|record| record.is_result())
-    }
-
-    /// Lists every attempt that was not correct.
-    pub fn failures(&self) -> Vec<Failure<'_>> {
-        let attempts = self.attempts();
-        let failed = attempts
-            .iter()
-            .filter(|attempt| !attempt.record.is_ok() && !attempt.may_have_lacked_time(&attempts));
-        let failed: Vec<Attempt<'_>> = failed.copied().collect();
-        if failed.is_empty() {
-            return Vec::new();
-        }
-        let listed: HashSet<ConfigurationId> = self.grid.iter().map(|row| row.run.configuration()).collect();
-        let mut failures = Vec::new();
-        for &attempt in &failed {
-            let did_not_repeat =
-                attempt.retried.is_some() && !failed.iter().any(|last| last.is_failed_repetition_of(attempt));
-            let kind = match self.failure_kind(attempt, &listed) {
-                FailureKind::Grid | FailureKind::AsWritten if did_not_repeat => FailureKind::Flaky,
-                kind => kind,
-            };
-            failures.push(Failure { kind, attempt, did_not_repeat });
-        }
-        failures
-    }
-
-    fn failure_kind(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> FailureKind {
-        let run = &attempt.record.run;
-        if !attempt.is_result() {
-            FailureKind::NoResult
-        } else if attempt.design != self.design || attempt.purpose == Purpose::Partitions {
-            FailureKind::Explored
-        } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
-            FailureKind::AsWritten
-        } else if attempt.purpose == Purpose::Grid || listed.contains(&run.configuration()) {
-            FailureKind::Grid
-        } else {
-            FailureKind::Explored
-        }
-    }
-}
-
-impl StoredAttempt {
-    pub fn borrowed(&self) -> Attempt<'_> {
-        Attempt {
-            record: &self.record,
-            purpose: self.purpose,
-            design: self.design,
-            retried: self.retried,
-            length: self.length,
-        }
-    }
-}
-
-impl Attempt<'_> {
-    pub fn stored(self) -> StoredAttempt {
-        let Attempt { record, purpose, design, retried, length } = self;
-        StoredAttempt { record: record.clone(), purpose, design, retried, length }
-    }
-
-    /// Returns whether the attempt says something about the node as it is now.
-    fn is_result(self) -> bool {
-        match self.retried {
-            Some(RetryReason::SlowStart | RetryReason::NoResult | RetryReason::Rebuilt) => false,
-            // Users repeat such runs after mending their flags or the machine.
-            Some(RetryReason::Requested) => !matches!(
-                self.record.measured.status,
-                Status::TimedOut | Status::BadArguments | Status::Unreadable | Status::RunnerFailed
-            ),
-            None | Some(RetryReason::FailedBesideOthers | RetryReason::Duplicate | RetryReason::Late) => {
-                self.record.is_result()
-            }
-        }
-    }
-
-    /// Returns whether this is a short run whose missing values may only have been on their way. They were not if
-    /// `others` show that values arrive well within its recovery. Latency grows about in proportion to the timeout.
-    fn may_have_lacked_time(self, others: &[Attempt<'_>]) -> bool {
-        const MAX_SHARE_OF_RECOVERY: f64 = 0.75;
-        let run = &self.record.run;
-        let Some(length) = self.length.filter(|length| length.recovery < run.settings.recovery) else {
-            return false;
-        };
-        let correct = others.iter().map(|other| other.record).filter(|other| other.run.is_on_line_of(run));
-        let slowest = correct.filter_map(|other| {
-            let timeouts = run.batch_timeout.zip(other.run.batch_timeout);
-            let growth = timeouts.map_or(1.0, |(here, there)| here.div_duration_f64(there).max(1.0));
-            Some((
-                (growth - 1.0, other.run.batch_timeout),
-                other.latency(Quantile::Max)?.as_secs_f64() * growth,
-            ))
-        });
-        // The nearest timeout says most.
-        let nearest =
-            slowest.min_by(|a, b| a.0.0.total_cmp(&b.0.0).then(a.0.1.cmp(&b.0.1)).then(b.1.total_cmp(&a.1)));
-        self.record.has_lost_values()
-            && nearest
-                .is_none_or(|(_, slowest)| slowest >= MAX_SHARE_OF_RECOVERY * length.recovery.as_secs_f64())
-    }
-
-    fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
-        self.retried.is_none()
-            && self.purpose == earlier.purpose
-            && self.is_result()
-            && self.record.run.repetition == earlier.record.run.repetition
-            && self.record.run.identity() == earlier.record.run.identity()
-    }
-
-    /// Returns whether the attempt is a row of the `sweep.csv` that the user has asked for.
-    pub fn is_row(self) -> bool {
-        self.purpose == Purpose::Grid && self.retried.is_none() && self.design == Design::OWN
     }
 }

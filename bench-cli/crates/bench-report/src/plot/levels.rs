@@ -1,0 +1,69 @@
+//! Designs that have no place on the axis of the others. Each is drawn as a horizontal line.
+
+use bench_sweep::analysis::series::NO_BATCHING;
+use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::spec::Parameter;
+
+use super::legend::{Entry, Symbol};
+use super::limits::LimitLine;
+use super::style::{Colour, INK, Look};
+
+const DASH: (i32, i32) = (10, 4);
+
+/// The series that are drawn as levels.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Levels<'a>(Vec<Series<'a>>);
+
+impl<'a> Levels<'a> {
+    /// Separates the levels from the series that have an axis.
+    pub(super) fn split(all: &[Series<'a>]) -> (Levels<'a>, Vec<Series<'a>>) {
+        let has_timeouts =
+            all.iter().any(|series| series.axis == Parameter::BatchTimeout && !series.is_as_it_is());
+        let (levels, others) = all.iter().cloned().partition(|series| has_timeouts && is_level(series, all));
+        (Levels(levels), others)
+    }
+
+    pub(super) fn contains(&self, series: &Series<'_>) -> bool {
+        self.0.iter().any(|level| level.name == series.name)
+    }
+
+    /// Returns a line at each level's median of `metric`. `prefix` tells it from those of other metrics in its chart.
+    pub(super) fn lines(&self, metric: &MetricDef, prefix: &str, colour: Colour) -> Vec<LimitLine> {
+        let mut lines = Vec::new();
+        for level in &self.0 {
+            let Some(spread) =
+                metric.spread(level.records.iter().copied()).filter(|spread| spread.median > 0.0)
+            else {
+                continue;
+            };
+            let name = if self.0.len() > 1 { &level.name } else { kind(level) };
+            let label = format!("{name}: {prefix}{}", metric.show(spread.median));
+            lines.push(LimitLine::level(spread.median, label, look(colour)));
+        }
+        lines
+    }
+
+    /// Returns the legend's entries for lines in [`INK`].
+    pub(super) fn entries(&self) -> impl Iterator<Item = Entry> {
+        self.0.iter().map(|level| Entry {
+            symbol: Symbol::Line(look(INK)),
+            name: level.name.clone(),
+            remark: kind(level).to_owned(),
+        })
+    }
+}
+
+/// Returns whether `series` has no timeout, or is the one measured configuration beside its forecasts.
+fn is_level(series: &Series<'_>, all: &[Series<'_>]) -> bool {
+    let forecasts = all.iter().filter(|other| other.is_forecast()).count();
+    let is_beside_forecasts = forecasts > 0 && forecasts + 1 == all.len() && !series.is_forecast();
+    series.is_as_it_is() || is_beside_forecasts && series.by_x().len() == 1
+}
+
+fn kind(level: &Series<'_>) -> &'static str {
+    if level.is_as_it_is() { NO_BATCHING } else { "as written" }
+}
+
+fn look(colour: Colour) -> Look {
+    Look { dash: Some(DASH), ..Look::solid(colour) }
+}

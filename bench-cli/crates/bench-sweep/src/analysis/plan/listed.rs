@@ -1,0 +1,105 @@
+//! The rows of `sweep.csv`, and the runs of the source as it is written if those lack it.
+
+use std::collections::HashSet;
+
+use bench_test::options::list::Choice;
+
+use super::steps::Planner;
+use super::{Abridged, Batch, Halt, Question, Wave};
+use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::RunRecord;
+use crate::spec::{RunSpec, SweepSpec};
+
+impl<'a> Planner<'a> {
+    /// Returns the first listed run of the node as it is written.
+    pub(super) fn run_as_written(&self) -> anyhow::Result<Option<RunSpec>> {
+        let mut runs = self.question.spec.runs()?.into_iter();
+        Ok(runs.find(|run| run.batch_timeout.is_none() || self.question.is_as_written(run)))
+    }
+
+    pub(super) fn row_as_written(&self) -> Option<&'a RunRecord> {
+        let mut rows = self.sweep.grid().iter().filter(|row| row.run.repetition == 1);
+        rows.find(|row| row.run.batch_timeout.is_none() || self.question.is_as_written(&row.run))
+    }
+
+    /// Returns the listed runs that are wanted and have not been made.
+    pub(super) fn missing_listed(&self) -> anyhow::Result<Vec<RunSpec>> {
+        if !self.question.is_listed {
+            return Ok(Vec::new());
+        }
+        match (self.abridged, self.row_as_written()) {
+            (None, _) => missing_rows(self.sweep, &self.question.spec),
+            (Some(_), Some(_)) => Ok(Vec::new()),
+            (Some(_), None) => Ok(Vec::from_iter(self.run_as_written()?)),
+        }
+    }
+
+    pub(super) fn listed(&self) -> Result<(), Halt> {
+        let runs = self.missing_listed()?;
+        if runs.is_empty() { Ok(()) } else { Err(Halt::Run(Wave::new("", self.rows(runs)))) }
+    }
+
+    fn rows(&self, runs: Vec<RunSpec>) -> Batch {
+        let is_lost = matches!(self.abridged, Some(Abridged::ClearMiss | Abridged::NoBatchTimeout));
+        let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs);
+        Batch { max_messages: self.max_messages().filter(|_| is_lost), ..batch }
+    }
+
+    /// Halts until `sweep.csv` has a row, without which no other command can read the sweep.
+    pub(super) fn first_row(&self) -> Result<(), Halt> {
+        self.cheap_row()?.map_or(Ok(()), |batch| Err(Halt::Run(Wave::new("", batch))))
+    }
+
+    /// Returns a listed run if there is no row yet: the node as it is written, unless that would take long.
+    pub(super) fn cheap_row(&self) -> anyhow::Result<Option<Batch>> {
+        if !self.sweep.grid().is_empty() {
+            return Ok(None);
+        }
+        let messages = self.look.and_then(|look| MetricDef::MSGS_PER_OP.of(look.record));
+        let is_heavy =
+            self.question.limits.iter().any(|limits| {
+                messages.zip(limits.msgs_per_op).is_some_and(|(sent, limit)| sent > 2.0 * limit)
+            });
+        let mut runs = self.question.spec.runs()?;
+        runs.retain(|run| run.repetition == 1);
+        let written = self.run_as_written()?.filter(|_| !is_heavy || self.abridged.is_some());
+        Ok(written.or_else(|| runs.get(runs.len() / 2).cloned()).map(|run| self.rows(vec![run])))
+    }
+
+    /// Measures the values of the source, if the grid lacks them.
+    pub(super) fn as_written(&self) -> Result<(), Halt> {
+        let Question { spec, can_search, .. } = self.question;
+        if self.question.written.is_empty() || !can_search || !self.sweep.grid().iter().any(RunRecord::is_ok)
+        {
+            return Ok(());
+        }
+        let mut written = spec.clone();
+        for (parameter, choices) in &mut written.grid.axes {
+            let Some((_, value)) = self.question.written.iter().find(|(name, _)| name == parameter.name())
+            else {
+                continue;
+            };
+            // The node gets a value as the user has spelled it.
+            let listed = choices.iter().find(|choice| choice.value == *value).cloned();
+            *choices = vec![listed.unwrap_or_else(|| Choice::from(value.clone()))];
+        }
+        let listed: HashSet<_> = self.sweep.grid().iter().map(|row| row.run.configuration()).collect();
+        let measured: HashSet<_> = self.sweep.as_written().iter().map(|record| record.run.slot()).collect();
+        let mut runs = written.runs()?;
+        runs.retain(|run| !listed.contains(&run.configuration()) && !measured.contains(&run.slot()));
+        if runs.is_empty() {
+            return Ok(());
+        }
+        let batch = Batch::like(Design::OWN, Purpose::AsWritten, spec, runs)?;
+        Err(Halt::Run(Wave::new("for comparison: the source as it is written", batch)))
+    }
+}
+
+/// Returns the runs of `spec` that are no rows of `runs` yet.
+pub(super) fn missing_rows(runs: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Vec<RunSpec>> {
+    let rows: HashSet<_> = runs.grid().iter().map(|row| row.run.slot()).collect();
+    let mut missing = spec.runs()?;
+    missing.retain(|run| !rows.contains(&run.slot()));
+    Ok(missing)
+}

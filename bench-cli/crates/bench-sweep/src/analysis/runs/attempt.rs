@@ -1,0 +1,141 @@
+//! One execution of a run, with its purpose and its design.
+
+use std::time::Duration;
+
+use bench_harness::settings::Settings;
+use serde::{Deserialize, Serialize};
+
+use crate::record::attempts::RetryReason;
+use crate::record::{RunRecord, Status};
+
+/// Why a run was made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Purpose {
+    /// A row of `sweep.csv`. Only these runs are fitted.
+    Grid,
+    /// The values that the source has, if the grid lacks them.
+    AsWritten,
+    /// A short run, which only chooses what to measure next. Its record has the settings of a full one.
+    Probe,
+    /// A value between or beyond those of the grid.
+    Search,
+    /// A fresh run of the search's best value.
+    Check,
+    /// The recommended value, with partitions.
+    Partitions,
+    /// A run of the command `confirm`.
+    Confirm,
+    /// A failed run in a folder from which `tune` or `merge` has taken the rows.
+    Inherited,
+}
+
+/// How a forecast changes the node that the user has asked about. By default, it does not.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Design {
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub batcher: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tree4: bool,
+}
+
+impl Design {
+    pub const OWN: Design = Design { batcher: false, tree4: false };
+    pub const BATCHER: Design = Design { batcher: true, tree4: false };
+
+    #[must_use]
+    pub fn on_tree(self) -> Design {
+        Design { tree4: true, ..self }
+    }
+
+    /// Names the design as the end of a phrase, which is empty for the node's own.
+    pub fn suffix(self) -> &'static str {
+        match (self.batcher, self.tree4) {
+            (false, false) => "",
+            (true, false) => " with a batcher",
+            (false, true) => " on tree4",
+            (true, true) => " with a batcher on tree4",
+        }
+    }
+}
+
+/// The two phases of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Length {
+    pub operations: Duration,
+    pub recovery: Duration,
+}
+
+impl Length {
+    pub fn of(settings: &Settings) -> Length {
+        Length { operations: settings.time_limit, recovery: settings.recovery }
+    }
+
+    /// Returns for how long a timer ticks, for each second of operations.
+    pub(crate) fn stretch(self) -> f64 {
+        (self.operations + self.recovery).div_duration_f64(self.operations)
+    }
+}
+
+/// One execution of a run.
+#[derive(Clone, Copy, Debug)]
+pub struct Attempt<'a> {
+    /// Its log is relative to the sweep's folder.
+    pub record: &'a RunRecord,
+    pub purpose: Purpose,
+    pub design: Design,
+    /// Why a later attempt has replaced it, if one has.
+    pub retried: Option<RetryReason>,
+    /// How long a probe has lasted.
+    pub length: Option<Length>,
+}
+
+/// An [`Attempt`] that owns its record.
+#[derive(Clone, Debug)]
+pub struct StoredAttempt {
+    pub record: RunRecord,
+    pub purpose: Purpose,
+    pub design: Design,
+    pub retried: Option<RetryReason>,
+    pub length: Option<Length>,
+}
+
+impl StoredAttempt {
+    pub fn borrowed(&self) -> Attempt<'_> {
+        Attempt {
+            record: &self.record,
+            purpose: self.purpose,
+            design: self.design,
+            retried: self.retried,
+            length: self.length,
+        }
+    }
+}
+
+impl Attempt<'_> {
+    pub fn stored(self) -> StoredAttempt {
+        let Attempt { record, purpose, design, retried, length } = self;
+        StoredAttempt { record: record.clone(), purpose, design, retried, length }
+    }
+
+    /// Returns whether the attempt says something about the node as it is now.
+    pub(super) fn is_result(self) -> bool {
+        match self.retried {
+            Some(RetryReason::SlowStart | RetryReason::NoResult | RetryReason::Rebuilt) => false,
+            // Users repeat such runs after mending their flags or the machine.
+            Some(RetryReason::Requested) => !matches!(
+                self.record.measured.status,
+                Status::TimedOut | Status::BadArguments | Status::Unreadable | Status::RunnerFailed
+            ),
+            None | Some(RetryReason::FailedBesideOthers | RetryReason::Duplicate | RetryReason::Late) => {
+                self.record.is_result()
+            }
+        }
+    }
+
+    /// Returns whether the attempt is a row of the `sweep.csv` that the user has asked for.
+    pub fn is_row(self) -> bool {
+        self.purpose == Purpose::Grid && self.retried.is_none() && self.design == Design::OWN
+    }
+}
