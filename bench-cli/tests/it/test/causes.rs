@@ -30,6 +30,7 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
         ("chatty", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
         ("forgetful", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
         ("deaf", "--max-msgs-per-op 3", Habit::NeverAnswers, "`copy` has a msg_id but is never answered"),
+        ("choosy", "--max-msgs-per-op 3", Habit::NeverAnswers, "Some `copy` requests are never answered"),
         ("hasty", "--max-msgs-per-op 3", Habit::RepeatsEarly, "a round trip takes 200 ms"),
         ("singles", "--max-msgs-per-op 1", Habit::SendsOneByOne, "one value in each message"),
         ("queue", "--max-latency 300ms", Habit::WaitsForReplies, "wait for the reply to the one before"),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::{Function, History, OpType};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::exchange::{Exchanges, MS, REACTION, Request};
 use super::gap::Gap;
@@ -227,25 +227,36 @@ fn has_retry_timer(exchanges: &Exchanges<'_>) -> bool {
     percent(unprompted, exchanges.repeats().count()) >= 1.0
 }
 
-/// Counts the endless repeats of a type that never gets a reply.
+/// Counts the endless repeats of requests that never get a reply. Many nodes forget it only for a value that they know.
 fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
     if journal.has_batches() || !has_retry_timer(exchanges) {
         return None;
     }
     let answered = exchanges.requests.iter().filter(|request| request.answered.is_some());
-    let answered: BTreeSet<&str> = answered.map(|request| &*request.kind).collect();
+    let with_reply: FxHashSet<_> = answered.clone().map(|request| (request.link, request.content)).collect();
     let mut by_kind: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
     for request in exchanges.endless_repeats() {
-        if request.has_msg_id && request.arrived.is_some() && !answered.contains(&*request.kind) {
+        if request.has_msg_id
+            && request.arrived.is_some()
+            && !with_reply.contains(&(request.link, request.content))
+        {
             by_kind.entry(&request.kind).or_default().push(request);
         }
     }
     let (kind, repeats) = by_kind.into_iter().max_by_key(|(_, repeats)| repeats.len())?;
+    let is_ever_answered = answered.into_iter().any(|request| request.kind == kind);
     let kind: String = kind.chars().filter(|c| c.is_alphanumeric() || "_-".contains(*c)).take(40).collect();
     let percent = exchanges.percent(repeats);
-    let text = format!(
-        "`{kind}` has a msg_id but is never answered, and its repeats are {percent:.0} % of the messages. Reply to it, with in_reply_to."
-    );
+    let text = if is_ever_answered {
+        format!(
+            "Some `{kind}` requests are never answered, and their repeats are {percent:.0} % of the messages. Reply to each, even if its \
+             value is known."
+        )
+    } else {
+        format!(
+            "`{kind}` has a msg_id but is never answered, and its repeats are {percent:.0} % of the messages. Reply to it, with in_reply_to."
+        )
+    };
     Some(Count { percent, text })
 }
 
