@@ -165,10 +165,13 @@ fn failed_attempts(Sweeps { stored, labels, runs, .. }: &Sweeps) -> Vec<String> 
 
 /// Says what each chosen sweep lacks.
 fn gaps(all: &Sweeps, limits: &[Limits], is_chosen: fn(&SweepRuns) -> bool) -> Vec<String> {
-    let sweeps = all.labels.iter().zip(&all.runs).filter(|(_, runs)| is_chosen(runs));
-    sweeps
-        .filter_map(|(label, runs)| unfinished::sentence(label, &conclude(runs, View::new(limits))))
-        .collect()
+    let mut sentences = Vec::new();
+    for (label, runs) in all.labels.iter().zip(&all.runs).filter(|(_, runs)| is_chosen(runs)) {
+        // A sweep owes no answer within the limits of another.
+        let own = runs.spec.as_ref().map(|spec| &spec.limits[..]).filter(|own| !own.is_empty());
+        sentences.extend(unfinished::sentence(label, &conclude(runs, View::new(own.unwrap_or(limits)))));
+    }
+    sentences
 }
 
 /// Lists what a table of the sweeps' answers does not show.

@@ -38,7 +38,12 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
         ("mirror", "--max-msgs-per-op 2.5", Habit::SendsToItself, "from nodes to themselves"),
     ] {
         let (habits, said) = run(node, flags);
-        assert!(habits.first() == Some(&habit) && said.contains(phrase), "{node}: {habits:?}\n{said}");
+        assert!(
+            habits.first() == Some(&habit)
+                && (habit == Habit::RepeatsEarly || !habits.contains(&Habit::RepeatsEarly))
+                && said.contains(phrase),
+            "{node}: {habits:?}\n{said}"
+        );
     }
     assert_eq!(run("polite", "").0, [Habit::ClientWaits]);
     assert_eq!(run("hasty", "--batcher --batch-timeout 200").0, [Habit::RepeatsBehindBatcher]);

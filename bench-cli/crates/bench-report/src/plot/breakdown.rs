@@ -94,7 +94,7 @@ fn panels<'a>(series: &'a [Series<'a>]) -> Vec<Panel<'a>> {
     } else {
         let panel = |one: &'a Series<'a>| {
             let bars = bars(one);
-            let x = if one.is_as_it_is() {
+            let x = if one.is_unbatched() {
                 Axis::words([NO_BATCHING.to_owned()])
             } else {
                 Axis::words(bars.iter().map(|(bar, _)| bar.x.to_string())).titled(one.axis_title())

@@ -121,7 +121,7 @@ impl<'c, 'a> Figures<'c, 'a> {
     /// they share none, draws the frontier, which needs none.
     pub fn draw_comparison(&self, combined: &Combined<'_>) -> anyhow::Result<String> {
         let (_, on_axis) = Levels::split(&self.series);
-        match Series::share_axis(&on_axis) && !on_axis.iter().all(Series::is_as_it_is) {
+        match Series::share_axis(&on_axis) && !on_axis.iter().all(Series::is_unbatched) {
             true => overlay::render(Content { series: &self.extended, ..self.content() }, combined.sweeps()),
             false => self.draw(FRONTIER),
         }

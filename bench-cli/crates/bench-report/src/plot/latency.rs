@@ -423,7 +423,10 @@ mod tests {
     fn a_line_that_fits_nowhere_says_so() {
         let svg =
             draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
-        assert!(svg.matches(">not linear; dashed where").count() == 1 && !svg.contains("not fitted"));
+        assert!(
+            svg.matches(">not linear between 200 ms and 1000 ms; dashed").count() == 1
+                && !svg.contains("not fitted")
+        );
     }
 
     #[test]

@@ -18,7 +18,7 @@ impl<'a> Levels<'a> {
     /// Separates the levels from the series that have an axis.
     pub(super) fn split(all: &[Series<'a>]) -> (Levels<'a>, Vec<Series<'a>>) {
         let has_timeouts =
-            all.iter().any(|series| series.axis == Parameter::BatchTimeout && !series.is_as_it_is());
+            all.iter().any(|series| series.axis == Parameter::BatchTimeout && !series.is_unbatched());
         let (levels, others) = all.iter().cloned().partition(|series| has_timeouts && is_level(series, all));
         (Levels(levels), others)
     }
@@ -57,11 +57,11 @@ impl<'a> Levels<'a> {
 fn is_level(series: &Series<'_>, all: &[Series<'_>]) -> bool {
     let forecasts = all.iter().filter(|other| other.is_forecast()).count();
     let is_beside_forecasts = forecasts > 0 && forecasts + 1 == all.len() && !series.is_forecast();
-    series.is_as_it_is() || is_beside_forecasts && series.by_x().len() == 1
+    series.is_unbatched() || is_beside_forecasts && series.by_x().len() == 1
 }
 
 fn kind(level: &Series<'_>) -> &'static str {
-    if level.is_as_it_is() { NO_BATCHING } else { "as written" }
+    if level.is_unbatched() { NO_BATCHING } else { "as written" }
 }
 
 fn look(colour: Colour) -> Look {

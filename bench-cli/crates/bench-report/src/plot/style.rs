@@ -95,12 +95,12 @@ pub const fn of(quantile: Quantile) -> Look {
 /// is the same in every plot. All other series cycle through a second palette.
 pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
     let series: Vec<&Series<'_>> = series.into_iter().collect();
-    let has_timeouts = !series.iter().all(|series| series.is_as_it_is());
+    let has_timeouts = !series.iter().all(|series| series.is_unbatched());
     let mut taken = BTreeSet::new();
     let mut others = 0;
     let look = |series: &Series<'_>| {
         // It takes no colour, so that the others have the same ones in plots that draw it as a level.
-        if has_timeouts && series.is_as_it_is() {
+        if has_timeouts && series.is_unbatched() {
             return Look::solid(INK);
         }
         let own = series.strategy().filter(|strategy| taken.insert(strategy.name())).and_then(of_strategy);

@@ -133,9 +133,10 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
         let why = match decision.as_it_is() {
             Some(node) => forecast::as_it_is(decision, node),
             None if has_batcher => format!("with a batcher, {}", no_answer(decision)),
-            None => match (conclusions.runs().gaps.abridged, &decision.candidates()[0]) {
-                (Some(Abridged::Fails), node) => forecast::as_it_is(decision, node),
-                (Some(Abridged::NoBatchTimeout), node) => forecast::without_delay(decision, node),
+            None => match (conclusions.runs().gaps.abridged, forecast::as_written(decision, conclusions)) {
+                (Some(Abridged::Fails), Some(node)) => forecast::as_it_is(decision, node),
+                (Some(Abridged::NoBatchTimeout), Some(node)) => forecast::without_delay(decision, node),
+                (Some(Abridged::ClearMiss), Some(node)) => forecast::clear_miss(decision, node),
                 _ => no_answer(decision),
             },
         };

@@ -17,9 +17,14 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
     let failed = candidates.clone().filter(|candidate| candidate.failure.is_some());
     let written = candidates.clone().filter(|candidate| conclusions.runs().is_as_written(candidate.run()));
     let closest = decision.remedy().map(|remedy| &remedy.witness).or(decision.as_it_is());
+    let goal = decision.limits().goal();
     let mut suspects = failed.chain(closest).chain(written);
-    let (candidate, cause) = suspects
-        .find_map(|candidate| Some((candidate, of_candidate(candidate, &decision.limits().goal())?)))?;
+    let (candidate, cause) = suspects.find_map(|candidate| {
+        Some((
+            candidate,
+            of_candidate(candidate, &goal).or_else(|| of_short_runs(candidate, &goal, conclusions))?,
+        ))
+    })?;
     Some(if candidates.len() > 1 {
         at(candidate, cause, conclusions)
     } else {
@@ -62,6 +67,20 @@ fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explan
         Some(failed) => goal.cause_of_miss(failed),
         None => candidate.runs.iter().find_map(|record| goal.cause_of_miss(record)),
     }
+}
+
+/// Finds a bug in the short runs of `candidate`. The first messages of a longer run may not prove it yet.
+fn of_short_runs<'a>(
+    candidate: &Candidate<'_>,
+    goal: &Goal,
+    conclusions: &Conclusions<'a>,
+) -> Option<&'a Explanation> {
+    let attempts = conclusions.runs().attempts();
+    let short = attempts.iter().filter(|attempt| attempt.length.is_some()).map(|attempt| attempt.record);
+    let short = short.filter(|record| record.run.configuration() == candidate.run().configuration());
+    short
+        .filter_map(|record| goal.cause_of_miss(record))
+        .find(|cause| cause.habit.is_bug() && candidate.failure.is_none())
 }
 
 fn at(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {

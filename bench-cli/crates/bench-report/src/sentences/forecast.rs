@@ -11,6 +11,14 @@ use bench_test::options::usage::PROGRAM;
 use super::answer::{Line, failures_at, latencies, values};
 use super::{cause, no_answer};
 
+/// Finds the configuration that the node's source has.
+pub(super) fn as_written<'d, 'a>(
+    decision: &'d Decision<'a>,
+    conclusions: &Conclusions<'_>,
+) -> Option<&'d Candidate<'a>> {
+    decision.candidates().iter().find(|candidate| conclusions.runs().is_as_written(candidate.run()))
+}
+
 /// Returns the verdict on a node that is measured as it is, without the title of the limits.
 pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
     let goal = decision.limits().goal();
@@ -34,11 +42,15 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
 
 /// Returns the verdict on a node whose timer, as the probes have shown, is no batch timeout.
 pub(super) fn without_delay(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
-    format!(
-        "as it is written, the node misses {}: {}. Its timer delays no value, and no value of it reaches the limits",
-        missed(node, &decision.limits().goal()),
-        figures(node, &decision.limits().goal())
-    )
+    format!("{}. Its timer delays no value, and cannot reach the limits", clear_miss(decision, node))
+}
+
+/// Returns the verdict on a node with a timer, of which only the value in the source has a run of full length.
+pub(super) fn clear_miss(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
+    let goal = decision.limits().goal();
+    let is_fast_enough = goal.missed_by(&node.runs).iter().all(|metric| !metric.is_latency());
+    let figures = if is_fast_enough { messages(node, &goal) } else { figures(node, &goal) };
+    format!("as it is written, the node misses {}: {figures}", missed(node, &goal))
 }
 
 /// Names the limits that `node` misses, and by how much, as in `the limit on msgs/op by 175 %`.
@@ -72,9 +84,7 @@ fn messages(node: &Candidate<'_>, goal: &Goal) -> String {
 pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let Some((_, decision)) = conclusions.decisions().last() else { return Vec::new() };
     let abridged = conclusions.runs().gaps.abridged;
-    let only = decision
-        .candidates()
-        .first()
+    let only = as_written(decision, conclusions)
         .filter(|_| matches!(abridged, Some(Abridged::Fails | Abridged::NoBatchTimeout)));
     let Some(node) = decision.as_it_is().or(only) else { return Vec::new() };
     if let Some(failed) = node.failure {

@@ -89,6 +89,7 @@ fn insert_column(sheet: &mut Sheet, title: &str, cells: impl IntoIterator<Item =
 fn timeout(entry: &Entry<'_>) -> Option<String> {
     let run = &entry.runs.first()?.run;
     match run.batch_timeout_ms() {
+        Some(_) if entry.has_idle_timer() => Some(NO_BATCHING.to_owned()),
         Some(ms) => Some(format!("{ms} ms")),
         None => run.parameters.is_empty().then(|| NO_BATCHING.to_owned()),
     }

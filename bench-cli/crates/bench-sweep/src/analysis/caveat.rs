@@ -106,7 +106,7 @@ pub fn where_lines_hold(series: &Series<'_>, fits: &[(Quantile, &Fit)]) -> Optio
     }
     let width = |part: &RangeInclusive<f64>| part.end() - part.start();
     let Some(widest) = shared.iter().max_by(|a, b| width(a).total_cmp(&width(b))) else {
-        return Some("not linear".to_owned());
+        return Some(format!("not linear between {} and {}", label(*whole.start()), label(*whole.end())));
     };
     let start = label(*widest.start());
     let end = label(*widest.end());

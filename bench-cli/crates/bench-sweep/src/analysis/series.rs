@@ -9,6 +9,7 @@ use bench_test::options::setting_table::SettingDef;
 use bench_test::options::value::{Number, Value};
 use node::StrategyKind;
 
+use super::conclusions::routes;
 use super::conditions;
 use super::conditions::Conditions;
 use super::metric::Metric;
@@ -36,6 +37,19 @@ pub struct Series<'a> {
     pub axis: Parameter,
     /// The runs, including failed ones, sorted by their value on the horizontal axis.
     pub records: Vec<&'a RunRecord>,
+}
+
+/// Returns whether the routes of all `runs` show that the node's timer holds no value back, as one for retries does not.
+pub(crate) fn has_idle_timer(runs: &[&RunRecord]) -> bool {
+    /// A value that waits for a timer waits half its period on average. This is a tenth of that.
+    const MAX_SHARE: f64 = 0.05;
+    let is_idle = |record: &&RunRecord| {
+        let waited_ms = routes(record).map(|routes| routes.median.waited_ms);
+        let times = waited_ms.zip(record.batch_timeout_ms());
+        record.strategy().is_none()
+            && times.is_some_and(|(waited, timeout)| (waited as f64) < MAX_SHARE * timeout as f64)
+    };
+    !runs.is_empty() && runs.iter().all(is_idle)
 }
 
 impl<'a> Series<'a> {
@@ -149,10 +163,19 @@ impl<'a> Series<'a> {
         self.records.iter().all(is_as_it_is)
     }
 
-    /// Names the value of `record` on the axis. A node that is measured as it is has none.
+    /// Returns whether the series has one configuration, whose values wait for no timer.
+    #[doc(hidden)]
+    pub fn is_unbatched(&self) -> bool {
+        let has_one_timeout =
+            self.records.iter().all(|record| record.run.batch_timeout == self.records[0].run.batch_timeout);
+        self.is_as_it_is()
+            || self.axis == Parameter::BatchTimeout && has_one_timeout && has_idle_timer(&self.records)
+    }
+
+    /// Names the value of `record` on the axis. A node that does not batch has none.
     #[doc(hidden)]
     pub fn label(&self, record: &RunRecord) -> String {
-        if self.is_as_it_is() { NO_BATCHING.to_owned() } else { self.axis.label(&record.run) }
+        if self.is_unbatched() { NO_BATCHING.to_owned() } else { self.axis.label(&record.run) }
     }
 
     /// Returns the bundled node's strategy, or `None` if the series is for another node.

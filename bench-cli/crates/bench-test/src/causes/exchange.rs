@@ -31,6 +31,8 @@ pub(super) struct Request<'a> {
     pub answered: Option<u64>,
     /// When a message has arrived that seems to confirm it, although that has no `in_reply_to`.
     pub confirmed: Option<u64>,
+    /// Whether it is such a message itself.
+    is_confirmation: bool,
     /// A hash of its body without the `msg_id`.
     pub content: u64,
     /// The indices of the sender's last request: to any node, on this link, and on this link with this content.
@@ -118,6 +120,7 @@ impl<'a> Exchanges<'a> {
             arrived: message.delivered,
             answered: None,
             confirmed: None,
+            is_confirmation: false,
             content,
             last_of_node: None,
             last_on_link: None,
@@ -150,6 +153,7 @@ impl<'a> Exchanges<'a> {
                     if at <= sent && self.requests[request].kind != self.requests[index].kind =>
                 {
                     self.requests[request].confirmed = arrived;
+                    self.requests[index].is_confirmation = true;
                     received.pop_front();
                 }
                 _ if answered.is_none() => {
@@ -162,7 +166,8 @@ impl<'a> Exchanges<'a> {
 
     /// Lists the requests that were sent before, each with its last copy.
     pub(super) fn repeats(&self) -> impl Iterator<Item = (&Request<'a>, &Request<'a>)> {
-        self.requests.iter().filter_map(|request| Some((request, &self.requests[request.last_copy?])))
+        let requests = self.requests.iter().filter(|request| !request.is_confirmation);
+        requests.filter_map(|request| Some((request, &self.requests[request.last_copy?])))
     }
 
     /// Lists the repeats that go on to the end, although newer requests of their type have followed.
@@ -207,8 +212,9 @@ impl<'a> Exchanges<'a> {
 
     /// Returns the share of all messages, in per cent, that `requests` and their replies make up.
     pub(super) fn percent<'r>(&self, requests: impl IntoIterator<Item = &'r Request<'r>>) -> f64 {
+        let requests = requests.into_iter().filter(|request| !request.is_confirmation);
         let messages: usize =
-            requests.into_iter().map(|request| 1 + usize::from(request.answered.is_some())).sum();
+            requests.map(|request| 1 + usize::from(request.answered.or(request.confirmed).is_some())).sum();
         100.0 * messages as f64 / self.message_count.max(1) as f64
     }
 }

@@ -262,9 +262,10 @@ fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
 
 /// Lists the requests that are sent again while the reply to their last copy is on its way, each with its delay.
 fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec<u64>) {
-    let early = exchanges
-        .repeats()
-        .filter(|(request, copy)| copy.answered.or(copy.confirmed).is_some_and(|at| request.sent <= at));
+    let early = exchanges.repeats().filter(|(request, copy)| {
+        // Without a `msg_id`, nothing shows that the sender waits for an answer.
+        copy.has_msg_id && copy.answered.or(copy.confirmed).is_some_and(|at| request.sent <= at)
+    });
     early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip()
 }
 
@@ -316,7 +317,9 @@ fn sends_one_by_one(Run { history, journal, exchanges, routes, .. }: &Run<'_>) -
     let follows_another = |request: &&Request<'_>| {
         request.last_on_link.is_some_and(|index| request.sent - requests[index].sent <= REACTION)
     };
-    let percent = exchanges.percent(requests.iter().filter(follows_another));
+    // Batches would only hide the repeats, which have rows of their own.
+    let new = requests.iter().filter(|request| request.last_copy.is_none());
+    let percent = exchanges.percent(new.filter(follows_another));
     let text = format!(
         "On each tick, the node sends one value in each message. Send each peer all its values in one message, which saves {percent:.0} %."
     );

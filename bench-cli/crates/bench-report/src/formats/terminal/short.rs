@@ -18,6 +18,8 @@ use crate::sentences::fitted_lines::{self, Lines};
 use crate::tables::{cells, medians};
 
 const MAX_ROWS: usize = 12;
+/// Those of the median and the max, which come before the explanation.
+const EQUATIONS: usize = 2;
 /// The length of the last screen, without the lines on the report and on the size of the folder.
 const MAX_WORDS: usize = 190;
 
@@ -41,16 +43,21 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
     let mut remarks = fits(shown);
     let mut end: String = warnings(shown).iter().map(|line| wrapped(line, width)).collect();
     end += &failures::render(conclusions, directory, width, Detail::Short);
-    // A forecast follows a verdict, and may have a second one behind it. The report keeps the lines that find no room.
-    if shown.runs().design.batcher {
+    // The answer for a source may have two forecasts. The report keeps the lines that find no room beside it.
+    if has_source(conclusions) && shown.series().len() == 1 {
+        let kept = if shown.runs().design.batcher { 0 } else { EQUATIONS };
         let answer: usize = answer::all(conclusions).iter().map(|line| words(&line.text(conclusions))).sum();
         let room = MAX_WORDS.saturating_sub(words(&text) + words(&end) + answer);
-        while remarks.iter().map(|line| words(line)).sum::<usize>() > room {
+        while remarks.len() > kept && remarks.iter().map(|line| words(line)).sum::<usize>() > room {
             remarks.pop();
         }
     }
     text.extend(remarks.iter().map(|line| wrapped(line, width)));
     text + &end
+}
+
+fn has_source(conclusions: &Conclusions<'_>) -> bool {
+    conclusions.runs().spec.as_ref().is_some_and(SweepSpec::has_source)
 }
 
 fn words(text: &str) -> usize {
@@ -64,7 +71,7 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
     columns::split_parameters(&mut sheet, conclusions);
     let (all, shown) = (sheet.rows.len(), shown_rows(conclusions));
     sheet.rows = shown.iter().map(|&index| std::mem::take(&mut sheet.rows[index])).collect();
-    if conclusions.runs().spec.as_ref().is_some_and(SweepSpec::has_source) {
+    if has_source(conclusions) {
         columns::keep_essential(&mut sheet, conclusions.runs().design.batcher);
     }
     columns::narrow(&mut sheet, width);
@@ -146,7 +153,8 @@ fn shared_node(conclusions: &Conclusions<'_>) -> Option<String> {
 fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
     let (others, fits): (Vec<&Warning>, Vec<&Warning>) =
         conclusions.warnings().iter().partition(|warning| warning.subject != Subject::Fit);
-    let why_no_line = fits.first().filter(|_| !fitted_lines::has_lines(conclusions));
+    let expects_lines = conclusions.runs().gaps.abridged.is_none();
+    let why_no_line = fits.first().filter(|_| expects_lines && !fitted_lines::has_lines(conclusions));
     others.iter().chain(why_no_line).map(|warning| format!("warning: {warning}")).collect()
 }
 

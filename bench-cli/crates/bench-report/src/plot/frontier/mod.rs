@@ -160,7 +160,7 @@ impl<'a> Scene<'a> {
 
     /// Returns the lines that explain how to read the plot.
     fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
-        let joined = series.iter().filter(|series| !series.is_as_it_is());
+        let joined = series.iter().filter(|series| !series.is_unbatched());
         let words = distinct(joined.map(|series| series.axis.words())).join(" or ");
         let order = if words.is_empty() { String::new() } else { format!(", joined in order of {words}") };
         let mut lines =

@@ -6,7 +6,7 @@ use super::curve::RowVerdict;
 use super::{Candidate, Conclusions, Decision, Scenario, decision, with_partitions};
 use crate::analysis::advice::Verdict;
 use crate::analysis::passing::Judge;
-use crate::analysis::series::NO_BATCHING;
+use crate::analysis::series::{NO_BATCHING, has_idle_timer};
 use crate::analysis::{MetricDef, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
@@ -125,10 +125,9 @@ fn answer_entry<'a>(
     let recommendation = decision.recommendation();
     let candidate = recommendation.map(|answer| &answer.best).or_else(|| closest(decision))?;
     let failed = competitor.failure_with_partitions(candidate.run());
-    let configuration = match decision.as_it_is() {
-        Some(_) => NO_BATCHING.to_owned(),
-        None => candidate.assessed.configuration(),
-    };
+    let is_unbatched = decision.as_it_is().is_some() || has_idle_timer(&candidate.runs);
+    let configuration =
+        if is_unbatched { NO_BATCHING.to_owned() } else { candidate.assessed.configuration() };
     Some(Entry {
         sweep: competitor.sweep,
         name: competitor.name(configuration, field),
@@ -189,7 +188,7 @@ fn entries_of<'a>(
 }
 
 fn configuration(series: &Series<'_>, value: &str) -> String {
-    if series.is_as_it_is() { NO_BATCHING.to_owned() } else { format!("{} at {value}", series.subject) }
+    if series.is_unbatched() { NO_BATCHING.to_owned() } else { format!("{} at {value}", series.subject) }
 }
 
 impl<'a> Ranking<'a> {
@@ -200,6 +199,11 @@ impl<'a> Ranking<'a> {
 }
 
 impl Entry<'_> {
+    /// Returns whether its node has a timer that holds no value back.
+    pub fn has_idle_timer(&self) -> bool {
+        has_idle_timer(&self.runs)
+    }
+
     /// Returns the median of `metric` over the runs.
     pub fn median(&self, metric: &MetricDef) -> Option<f64> {
         metric.spread(self.runs.iter().copied()).map(|spread| spread.median)

@@ -141,7 +141,7 @@ fn has_deep_topology(run: &RunRecord) -> bool {
 }
 
 /// Returns the routes of a run, unless faults may have caused detours.
-pub(super) fn routes(run: &RunRecord) -> Option<&Routes> {
+pub(crate) fn routes(run: &RunRecord) -> Option<&Routes> {
     if !run.settings().nemesis.faults.is_empty() || run.settings().message_faults.loss > 0.0 {
         return None;
     }

@@ -216,7 +216,7 @@ impl<'a> Planner<'a> {
         let freedom = self.question.freedom;
         let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.skips_rest;
         let design = if self.batched.is_some() { Design::BATCHER } else { Design::OWN };
-        (is_wanted && self.abridged != Some(Abridged::Fails)).then_some(design)
+        (is_wanted && self.abridged != Some(Abridged::Fails) && !self.has_hopeless_bug()).then_some(design)
     }
 
     /// Finds a good timeout on `tree4` within the last of the limits, if the node follows a deeper topology.

@@ -297,8 +297,10 @@ impl Line {
         /// A value that waits for a timer waits half its period on average. This is a tenth of that.
         const MAX_SLOPE: f64 = 0.05;
         let [first, .., last] = &self.points[..] else { return false };
+        // A range of long timers is wide if it would at least double the median.
+        let is_wide = last.ms >= MIN_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
         self.unfinished_ms.is_none()
-            && last.ms >= MIN_RANGE * first.ms
+            && is_wide
             && last.median_ms - first.median_ms < MAX_SLOPE * (last.ms - first.ms)
     }
 }

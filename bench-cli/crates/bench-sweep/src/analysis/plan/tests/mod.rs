@@ -136,6 +136,16 @@ fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
 }
 
 #[test]
+fn a_long_retry_timer_gets_no_listed_runs() {
+    let retries = |run: RunSpec| match run.parameters.first() {
+        Some(_) => unbatched(run),
+        None => measure(run, |ms| (24.0 + 4800.0 / ms, 80.0), 0.003),
+    };
+    let sweep = Sweep::with_timer(1000, 1).finished(&retries);
+    assert_eq!((sweep.abridged, sweep.attempts.grid().len()), (Some(Abridged::NoBatchTimeout), 1));
+}
+
+#[test]
 fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts() {
     let one_by_one = |run: RunSpec| {
         if run.has_batcher() {
