@@ -109,8 +109,8 @@ test-wheel: ## Install the wheel of make dist into a new virtual environment, an
 
 .PHONY: statistical
 statistical: ## Run the slow tests: error rates of intervals, compare and tune, and a report of 20,000 runs
-	$(CARGO) test --release --locked -p bench-cli --test it -- --ignored --show-output statistical:: sweep::large::
-	$(CARGO) test --release --locked -p bench-sweep --lib -- --ignored --show-output statistical_
+	$(CARGO) test --release --locked --no-fail-fast -p bench-cli -p bench-sweep --lib --test it -- --ignored --show-output \
+		statistical sweep::large::
 
 .PHONY: timing
 timing: ## Run the tests with upper limits on real time (needs an idle machine, and Python)

@@ -203,13 +203,17 @@ pub(crate) fn read_for(folder: &Path, records: &[RunRecord]) -> (HashMap<RunSpec
     (distributions, latencies.unread + routes.unread)
 }
 
-/// Describes the lines that [`read_for`] counts, in one warning for each file.
+/// Describes the lines that cannot be read, in one warning for each file.
 pub(crate) fn warnings(folder: &Path, records: &[RunRecord]) -> Vec<String> {
     let both = [
         side_table::read::<Distribution>(folder, records).warning,
         side_table::read::<Followed>(folder, records).warning,
     ];
-    both.into_iter().flatten().map(|warning| format!("{warning}; plots leave those runs out")).collect()
+    let of_plots = both.into_iter().flatten().map(|warning| format!("{warning}; plots leave those runs out"));
+    let of_causes = side_table::read::<Causes>(folder, records).warning;
+    of_plots
+        .chain(of_causes.map(|warning| format!("{warning}; verdicts name no cause for those runs")))
+        .collect()
 }
 
 #[cfg(test)]
