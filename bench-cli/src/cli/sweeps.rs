@@ -69,6 +69,9 @@ impl Sweeps {
                         names.contains(challenge.name) && first.iter().all(|own| own.name != challenge.name)
                     };
                     all.extend(Limits::CHALLENGES.into_iter().filter(is_missing));
+                    if all.len() > first.len() {
+                        all.sort_by_key(|limits| limits.name);
+                    }
                 }
                 all.iter().map(|limits| limits.at(self.records().map(RunRecord::settings))).collect()
             }

@@ -69,9 +69,9 @@ impl Recommended {
             series.into_iter().filter(|series| all.iter().any(|one| one.series == series.name)).peekable();
         let has_any = starred.peek().is_some();
         let text = match all.iter().any(|one| one.is_unclear) {
-            _ if starred.all(Series::is_forecast) => "forecast: would pass with fewest messages",
-            true => "passes with fewest messages; hollow: fewer, but undecided",
-            false => "recommended: passes with fewest messages",
+            _ if starred.all(Series::is_forecast) => "forecast: would pass",
+            true => "recommended; hollow: fewer messages, but undecided",
+            false => "recommended: passes",
         };
         has_any.then(|| Entry::new(Symbol::Recommended, text))
     }

@@ -58,7 +58,7 @@ pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
     if rankings.iter().any(|ranking| !ranking.title.is_empty()) {
         let titles =
             rankings.iter().flat_map(|ranking| ranking.entries.iter().map(|_| ranking.title.clone()));
-        insert_column(&mut sheet, "for", titles);
+        insert_column(&mut sheet, "limits", titles);
     }
     "design".clone_into(&mut sheet.header[0]);
     let mut figures = sheet.numbers.clone();

@@ -153,7 +153,7 @@ fn shared_node(conclusions: &Conclusions<'_>) -> Option<String> {
 fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
     let (others, fits): (Vec<&Warning>, Vec<&Warning>) =
         conclusions.warnings().iter().partition(|warning| warning.subject != Subject::Fit);
-    let expects_lines = conclusions.runs().gaps.abridged.is_none();
+    let expects_lines = conclusions.runs().gaps.abridged.is_none() && !conclusions.runs().grid().is_empty();
     let why_no_line = fits.first().filter(|_| expects_lines && !fitted_lines::has_lines(conclusions));
     others.iter().chain(why_no_line).map(|warning| format!("warning: {warning}")).collect()
 }
