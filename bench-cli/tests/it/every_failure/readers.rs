@@ -130,7 +130,7 @@ impl Reading {
         for (timeout_ms, _) in self.timeouts_after("one message every ") {
             recommended.insert(Configuration { timeout_ms, has_batcher: true, ..AS_IT_IS });
         }
-        let has_batcher = self.text.contains("with a batcher");
+        let has_batcher = ["with a batcher", "if your node batched"].iter().any(|it| self.text.contains(it));
         for (timeout_ms, rest) in self.timeouts_after("a tree, every ") {
             if rest.lines().next().is_some_and(|sentence| sentence.contains("within 3e")) {
                 recommended.insert(Configuration { timeout_ms, has_batcher, is_on_tree: true, ..AS_IT_IS });
@@ -150,7 +150,7 @@ impl Reading {
             let timeout_ms = row.split_whitespace().find_map(|cell| cell.parse().ok());
             passed.insert(Configuration {
                 timeout_ms,
-                has_batcher: row.contains("with a batcher"),
+                has_batcher: row.contains("with a batcher") || row.contains(" would pass"),
                 ..AS_IT_IS
             });
         }
