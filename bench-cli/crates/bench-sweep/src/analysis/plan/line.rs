@@ -297,7 +297,7 @@ impl Line {
         /// A value that waits for a timer waits half its period on average. This is a tenth of that.
         const MAX_SLOPE: f64 = 0.05;
         let [first, .., last] = &self.points[..] else { return false };
-        // A range of long timers is wide if it would at least double the median.
+        // Long timeouts need a smaller ratio: waiting half of their difference would already double the median.
         let is_wide = last.ms >= MIN_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
         self.unfinished_ms.is_none()
             && is_wide

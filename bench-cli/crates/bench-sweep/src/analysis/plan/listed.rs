@@ -15,12 +15,16 @@ impl<'a> Planner<'a> {
     /// Returns the first listed run of the node as it is written.
     pub(super) fn run_as_written(&self) -> anyhow::Result<Option<RunSpec>> {
         let mut runs = self.question.spec.runs()?.into_iter();
-        Ok(runs.find(|run| run.batch_timeout.is_none() || self.question.is_as_written(run)))
+        Ok(runs.find(|run| self.is_as_written(run)))
     }
 
     pub(super) fn row_as_written(&self) -> Option<&'a RunRecord> {
         let mut rows = self.sweep.grid().iter().filter(|row| row.run.repetition == 1);
-        rows.find(|row| row.run.batch_timeout.is_none() || self.question.is_as_written(&row.run))
+        rows.find(|row| self.is_as_written(&row.run))
+    }
+
+    fn is_as_written(&self, run: &RunSpec) -> bool {
+        run.batch_timeout.is_none() || self.question.is_as_written(run)
     }
 
     /// Returns the listed runs that are wanted and have not been made.

@@ -54,7 +54,9 @@ impl<'a> Planner<'a> {
         } else {
             Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])?
         };
-        batch.max_messages = self.max_messages().filter(|_| batch.is_short() || !self.has_timeouts());
+        if batch.is_short() || !self.has_timeouts() {
+            batch.max_messages = self.max_messages();
+        }
         Err(Halt::Run(Wave::new(NOTE, batch)))
     }
 
