@@ -3,6 +3,7 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
+use std::time::Duration;
 
 use simtime::PathUse;
 
@@ -13,6 +14,10 @@ use crate::program::is_in_runtime_cache;
 
 /// The most paths to remember for a node, which may make up new names in every run.
 const MAX_REMEMBERED: usize = 10_000;
+
+/// Files have the times of a coarse clock, which ticks within this time. A simulation that begins in the tick of an
+/// earlier one's write would take that file for its own.
+const FILE_CLOCK_TICK: Duration = Duration::from_millis(20);
 
 impl Testbed {
     /// Returns the paths that the nodes have used, except in folders that are new in each attempt, and in caches.
@@ -26,7 +31,11 @@ impl Testbed {
     }
 
     pub(super) fn remember_written_paths(&self, spec: &TestConfig) {
-        let paths = self.lasting_paths(spec).into_iter().filter(|(_, used)| used.is_written && used.is_read);
+        let paths = self.lasting_paths(spec);
+        if paths.iter().any(|(_, used)| used.is_written) {
+            std::thread::sleep(FILE_CLOCK_TICK);
+        }
+        let paths = paths.into_iter().filter(|(_, used)| used.is_written && used.is_read);
         let mut written = self.record.written.lock().unwrap_or_else(PoisonError::into_inner);
         let room = MAX_REMEMBERED.saturating_sub(written.len());
         written.extend(paths.map(|(path, _)| path).take(room));
