@@ -23,7 +23,9 @@ build: ## Build the node and bench-cli (release)
 
 # The default sweep takes seconds without optimisation, which would take minutes. Any other gets a release build.
 PROFILE ?= $(if $(SWEEP_FLAGS),release,dev)
-QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked --bin bench-cli --
+# With the features that tests turn on, `make test` compiles no library a second time.
+AS_IN_TESTS := --features bench-cli/as-in-tests
+QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked $(if $(filter dev,$(PROFILE)),$(AS_IN_TESTS)) --bin bench-cli --
 
 # The tutorial's tree beside the default strategy, unless SWEEP_FLAGS chooses the node.
 STRATEGIES := $(if $(filter --strateg% --bin% --spec% --node-args% strategy=%,$(SWEEP_FLAGS)),,--strategy tree,hub)
@@ -37,20 +39,24 @@ plot: ## Redraw plots and report: make plot OUT=results/NAME
 	$(if $(OUT),,$(error no sweep given; use make plot OUT=results/NAME))
 	$(QUICK) plot $(OUT)
 
-TEST := $(ONE_BUILD) $(CARGO) test --locked --workspace --no-fail-fast
-# More flags of cargo for the tests of simulated time. `.ci/run` makes an ordinary user run them.
-TRACER_TEST_FLAGS ?=
+TEST := $(CARGO) test --locked --workspace $(AS_IN_TESTS)
+# Only the tests or nodes whose names contain one of these words, such as ONLY=answer::,plan:: or ONLY=erlang.
+ONLY ?=
+# More flags of bench-cli/crates/test-pool, such as POOL_FLAGS=--record.
+POOL_FLAGS ?=
+POOL := $(CARGO) run --locked --quiet $(AS_IN_TESTS) --bin test-pool -- $(if $(ONLY),--only $(ONLY)) $(POOL_FLAGS)
 
-# Many tests sleep, so each core gets several.
+test check: export RUSTC_WRAPPER ?= $(CURDIR)/bench-cli/crates/test-pool/rustc-wrapper.sh
+
 .PHONY: test
 test: ## Run all tests but the slow statistical ones
-	$(TEST) --no-run
-	@bench-cli/tests/total.sh \
-		'$(TEST) --lib --examples --test api --test it -- --test-threads=6 --skip simulated_time::' \
-		'$(TEST) $(TRACER_TEST_FLAGS) --test it -- --test-threads=4 simulated_time::' \
-		'$(TEST) $(TRACER_TEST_FLAGS) --test buffer --test kernel --test stalls --test waits -- --test-threads=4' \
-		'$(TEST) --test real_time -- --test-threads=4' \
-		'$(TEST) --doc'
+	$(ONE_BUILD) $(TEST) --no-run
+	@$(ONE_BUILD) $(POOL) --doc -- $(TEST)
+
+.PHONY: check
+check: ## Run the tests that start no node, with an incremental build
+	$(TEST) --lib --no-run
+	@$(POOL) -- $(TEST) --lib
 
 # Such as aarch64-unknown-linux-gnu. The default is this machine.
 TARGET ?=
@@ -114,7 +120,7 @@ statistical: ## Run the slow tests: error rates of intervals, compare and tune, 
 
 .PHONY: timing
 timing: ## Run the tests with upper limits on real time (needs an idle machine, and Python)
-	$(TEST) --test real_time -- --ignored --test-threads=1 timing_
+	$(ONE_BUILD) $(TEST) --test real_time -- --ignored --test-threads=1 timing_
 
 # A factor on the number of cases of `make test`.
 PROPS_CASES_FACTOR ?= 20
@@ -139,7 +145,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= b8f7e861
+RELEASED ?= f8b020d3
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)
@@ -156,8 +162,6 @@ NODE ?=
 
 # More nodes to run: a file with the path of a program and its flags for `bench-cli test` on each line.
 NODES ?=
-# Only the nodes whose names contain one of these words, such as ONLY=erlang,gossip.py.
-ONLY ?=
 
 .PHONY: clocks
 clocks: ## Compare runs in simulated time with runs in real time (about 10 minutes)

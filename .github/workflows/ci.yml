@@ -28,6 +28,17 @@ jobs:
       - run: git fetch --unshallow && cargo install --locked cargo-public-api@0.52.0
       - run: make lint lint-scripts doc api check-fuzz check-aarch64
 
+  # The oldest Rust that the README promises, which is rust-version in Cargo.toml.
+  oldest-rust:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      RUSTUP_TOOLCHAIN: "1.92"
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal
+      - run: cargo build --locked --workspace --all-targets
+
   # All tests, with the latest Rust.
   linux:
     runs-on: ubuntu-latest

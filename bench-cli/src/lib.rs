@@ -22,6 +22,7 @@
 //! | `simtime` | runs an unmodified program under a simulated clock; the only unsafe code |
 //! | [`bench_harness`] | a run as Maelstrom conducts it: network, clients, nemesis, checkers; no I/O, no clock |
 //! | [`bench_test`] | one node, tested: processes, the event loop, stored runs, explanations, the search |
+//! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
 //! | [`bench_sweep`] | many runs, measured: specs, backends, records, statistics, tuning, shards |
 //! | [`bench_report`] | plots and reports of sweeps |
 //! | this crate | the command line ([`cli`]), and the library |

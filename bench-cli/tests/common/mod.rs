@@ -1,6 +1,7 @@
 //! Helpers for the test binaries `it` and `real_time`.
 
 pub mod browser;
+pub mod built;
 mod skip;
 pub mod tool;
 
@@ -137,6 +138,11 @@ pub fn bench(folder: &Path, args: &str) -> Output {
 /// Like [`bench`], but draws the plots.
 pub fn bench_with_plots(folder: &Path, args: &str) -> Output {
     bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
+}
+
+/// Creates a temporary folder in memory, where there is such a place. A sweep syncs each row to its disk.
+pub fn folder_in_memory() -> TempDir {
+    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
 }
 
 /// A temporary working directory for bench-cli.

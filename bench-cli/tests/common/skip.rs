@@ -16,7 +16,7 @@ pub fn require(needs: &str, is_available: bool) -> bool {
             "{REQUIRE_TOOLS} is set, but this test lacks {needs}"
         );
         let test = std::thread::current().name().unwrap_or("a-thread").to_owned();
-        // Unlike `eprintln!`, this is not captured by the test harness. `total.sh` reads it.
+        // Unlike `eprintln!`, this is not captured by the test harness. `test-pool` reads it.
         let _ = std::io::stderr().write_all(format!("skipped {test}, which needs {needs}\n").as_bytes());
     }
     is_available

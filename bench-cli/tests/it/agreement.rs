@@ -5,10 +5,11 @@
 #![cfg(simulated)]
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::LazyLock;
 
+use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, copy_program, fixture_node, program, stderr, stdout, tools};
 
@@ -17,13 +18,7 @@ const RUN: &str = "-w broadcast --node-count 1 --rate 10 --time-limit 12 --laten
 const SOAK: &str = "soak -w broadcast --nemesis none --latency 0 --runs 1 --shrink-runs 8";
 const ONE_RUN: &str = "--batch-timeout none --repetitions 1 --skip-preflight --force";
 
-static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
-    let node = Path::new(env!("CARGO_TARGET_TMPDIR")).join("faulty");
-    let built =
-        Command::new("go").args(["build", "-o"]).arg(&node).arg(fixture_node("workloads/faulty.go")).status();
-    assert!(built.unwrap().success());
-    node
-});
+static NODE: LazyLock<PathBuf> = LazyLock::new(|| go_program(&fixture_node("workloads/faulty.go")));
 
 /// Copies the node into a new place. Returns `None` without Go.
 fn place() -> Option<Place> {

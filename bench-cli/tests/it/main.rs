@@ -1,6 +1,6 @@
 //! Integration tests of bench-cli, with a module for each command. They are one binary, which is linked once.
 //!
-//! Tests that measure wall-clock time belong in `real_time`, which runs without this load.
+//! Tests that measure wall-clock time belong in `real_time`, which has a higher priority.
 
 // A test that cannot continue should panic.
 #![allow(clippy::unwrap_used)]
@@ -46,3 +46,7 @@ mod sweep;
 mod test;
 mod tune;
 mod tune_node;
+
+/// Many tests call the library, which is as fast as in the program only with its allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

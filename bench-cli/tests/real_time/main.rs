@@ -3,7 +3,7 @@
 //! No verdict of `make test` depends on the machine's speed, beyond the protocol's timeouts of 5 and 10 s for a reply.
 //! Upper limits on time are in the tests named `timing_…`, which `make timing` runs.
 //!
-//! They are a separate binary because cargo runs test binaries one after the other, so no simulation runs beside them.
+//! They are a separate binary, to which `make test` gives a higher priority than to the simulations beside it.
 
 // A test that cannot continue should panic.
 #![allow(clippy::unwrap_used)]

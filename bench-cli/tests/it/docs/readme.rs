@@ -1,6 +1,9 @@
 //! Runs the commands of the README and of the walkthrough in order, in an empty folder, and compares their
 //! output with what the page shows.
 //!
+//! Commands are the lines of an `sh` block, and those of a `console` block that begin with `$`. The output in a `console`
+//! block is that of a full size, and is not compared.
+//!
 //! A `text` block after an `sh` block shows lines of the output. Lines may be omitted between them, and `…`
 //! stands for the rest of a line. Commands must succeed, unless they end in a comment such as `# exit status
 //! 1`. A `diff` block edits `main.go` before the next commands.
@@ -9,33 +12,36 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 
+use tempfile::TempDir;
+
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, called, program, repository, stderr, stdout};
+use crate::common::{Place, called, fixture_node, program, repository, stderr, stdout, tools};
 
 /// The prefixes of commands that are not run, with the reason.
-const NOT_RUN: [(&str, &str); 3] = [
+const NOT_RUN: [(&str, &str); 5] = [
+    ("cargo build", "it builds"),
+    ("maelstrom/maelstrom test", "it is Maelstrom's own command"),
     ("make sweep", "it builds; a test below runs it with the built program"),
     ("make test", "this test is part of it"),
     ("cargo install", "it builds and installs; the test has the built program on its PATH"),
 ];
 
-/// Limits for a cluster of three nodes, which stand in for the challenges of a sweep. Those would take minutes without
-/// optimisation.
-const SMALLER: [(&str, &str); 2] = [
+/// The limits of the challenges for three nodes, with which a node that does not batch still has too many messages.
+const SMALL_LIMITS: [(&str, &str); 2] = [
     ("--challenge 3e", "--max-msgs-per-op 1 --max-latency 850ms"),
     ("--challenge 3d,3e", "--max-msgs-per-op 1.5 --max-latency 400ms"),
 ];
-const SMALL_CLUSTER: &str =
-    "--node-count 3 --rate 50 --time-limit 2s --recovery 2s --batch-timeout 100,400 --seed 1 --no-plots";
 
-fn in_small(command: &str) -> String {
-    let mut small = command.to_owned();
-    if command.starts_with("bench-cli sweep") {
-        for (challenge, limits) in SMALLER {
-            small = small.replace(challenge, &format!("{limits} {SMALL_CLUSTER}"));
-        }
-    }
-    small
+/// Stands in for Maelstrom, whose flags and files `bench-cli test` shares.
+const MAELSTROM: &str = "#!/bin/sh\nshift\nexec bench-cli test --no-plots --recovery 2 --seed 1 \"$@\"\n";
+
+/// Gives a sweep a small cluster and short runs. It keeps its look, its probes and its listed timeouts.
+fn in_small(command: &str, limits: &[(&str, &str)]) -> String {
+    let Some(flags) = command.strip_prefix("bench-cli sweep") else { return command.to_owned() };
+    let own_runner = if flags.contains("--maelstrom") { "" } else { "--recovery 2s --seed 1" };
+    let small =
+        format!("bench-cli sweep --node-count 3 --rate 50 --time-limit 2s --no-plots {own_runner}{flags}");
+    limits.iter().fold(small, |small, (challenge, limits)| small.replace(challenge, limits))
 }
 
 fn read(page: &str) -> String {
@@ -58,16 +64,17 @@ fn examples(markdown: &str) -> Vec<Example> {
         match (line.strip_prefix("```"), block) {
             (Some(language), "") => {
                 block = language;
-                if language == "sh" {
+                if matches!(language, "sh" | "console") {
                     examples.push(Example { diff: std::mem::take(&mut diff), ..Example::default() });
                 }
             }
             (Some(_), _) => block = "",
-            (None, "sh") => {
+            (None, "sh" | "console") => {
                 let commands = &mut examples.last_mut().unwrap().commands;
                 match commands.last_mut().filter(|command| command.ends_with('\\')) {
                     Some(command) => *command += &format!("\n{line}"),
                     None if line.is_empty() || line.starts_with('#') => {}
+                    None if block == "console" => commands.extend(line.strip_prefix("$ ").map(str::to_owned)),
                     None => commands.push(line.to_owned()),
                 }
             }
@@ -99,10 +106,14 @@ fn patched(source: &str, diff: &[String]) -> String {
     source.replace(old.as_str(), &new)
 }
 
+#[cfg(simulated)]
 #[test]
 fn commands_run_as_they_are_and_print_the_shown_output() {
-    if has(Tool::Python) {
-        run_examples("README.md");
+    if has(Tool::Python) && has(Tool::Go) {
+        let folder = tempfile::tempdir().unwrap();
+        fs::copy(fixture_node("source/flood.go"), folder.path().join("main.go")).unwrap();
+        program(&folder.path().join("maelstrom"), MAELSTROM);
+        run_examples("README.md", &folder, &[]);
     }
 }
 
@@ -111,18 +122,20 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
 #[test]
 fn the_walkthrough_leads_from_a_broken_node_to_a_gate() {
     if has(Tool::Go) {
-        run_examples("bench-cli/docs/walkthrough.md");
+        run_examples("bench-cli/docs/walkthrough.md", &tempfile::tempdir().unwrap(), &SMALL_LIMITS);
     }
 }
 
-fn run_examples(page: &str) {
-    let folder = tempfile::tempdir().unwrap();
+fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
     let programs = folder.path().join(".programs");
     fs::create_dir(&programs).unwrap();
     symlink(assert_cmd::cargo::cargo_bin!("bench-cli"), programs.join("bench-cli")).unwrap();
     fs::create_dir(folder.path().join("bench-cli")).unwrap();
     symlink(repository().join("bench-cli/examples"), folder.path().join("bench-cli/examples")).unwrap();
-    let path = std::env::var_os("PATH").unwrap_or_default();
+    // The fakes of Maelstrom's tools come last, so that git is the real one.
+    let mut path = std::env::var_os("PATH").unwrap_or_default();
+    path.push(":");
+    path.push(tools());
     let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
     for Example { diff, commands, shown } in examples(&read(page)) {
         if !diff.is_empty() {
@@ -136,7 +149,7 @@ fn run_examples(page: &str) {
                 continue;
             }
             let mut shell = Command::new("sh");
-            shell.args(["-c", &in_small(command)]).current_dir(folder.path());
+            shell.args(["-c", &in_small(command, limits)]).current_dir(folder.path());
             let output = shell.env("PATH", &path).env_remove("MAELSTROM").output().unwrap();
             let said = stdout(&output) + &stderr(&output);
             let status =
@@ -227,4 +240,23 @@ fn the_makefile_does_not_assume_the_target_directory() {
         let output = Command::new("make").args(["-n", target]).current_dir(repository()).output().unwrap();
         assert!(output.status.success() && !stdout(&output).contains("target/"), "{}", stdout(&output));
     }
+}
+
+/// A library with other features would be compiled again, with all that depend on it.
+#[test]
+fn make_sweep_builds_each_library_with_the_features_of_the_tests() {
+    let [of_sweep, of_tests] =
+        ["--edges no-dev --features bench-cli/as-in-tests", "--edges normal,build,dev"].map(|flags| {
+            let mut cargo = Command::new(env!("CARGO"));
+            cargo
+                .args("tree --offline --workspace --prefix none --format {p}:{f}".split(' '))
+                .args(flags.split(' '));
+            stdout(&cargo.current_dir(repository()).output().unwrap()).replace(" (*)", "")
+        });
+    let libraries = of_sweep.lines().filter(|line| !line.starts_with("bench-cli "));
+    let rebuilt: Vec<&str> = libraries.filter(|line| !of_tests.lines().any(|same| same == *line)).collect();
+    assert!(
+        of_sweep.contains("tokio") && rebuilt.is_empty(),
+        "add their features to as-in-tests: {rebuilt:#?}"
+    );
 }

@@ -19,6 +19,7 @@ use tempfile::TempDir;
 use self::cluster::{Cluster, Configuration, LOSS, Mishap, Node};
 use self::commands::{Command, Project};
 use self::readers::{Folder, Reading};
+use crate::common::folder_in_memory;
 
 /// A command on a node, and its result if nothing goes wrong.
 struct Case {
@@ -159,7 +160,7 @@ impl Case {
 
     /// Checks the two files that users commit.
     fn ask_gates_with_two_files(&mut self, path: &Path, whole: &Folder, situation: &str) {
-        let clone = tempfile::tempdir().unwrap();
+        let clone = folder_in_memory();
         for name in ["sweep.toml", "sweep.csv"] {
             fs::copy(path.join(name), clone.path().join(name)).unwrap();
         }
@@ -173,12 +174,12 @@ impl Case {
 
     /// Asks the commands that make a new folder of this one.
     fn ask_other_commands(&mut self, path: &Path, failed: Configuration, situation: &str) {
-        let merged = tempfile::tempdir().unwrap();
+        let merged = folder_in_memory();
         merge::merge(merged.path(), &[path.to_owned()], false).unwrap();
         let reading = Reading { reader: "merge", ..Folder::read(merged.path()).unwrap().terminal() };
         self.check_reading(&reading, failed, situation);
         if self.project.has_timer {
-            let tuned = tempfile::tempdir().unwrap();
+            let tuned = folder_in_memory();
             self.project.tune_from(&Folder::read(path).unwrap().stored, tuned.path(), &self.healthy());
             let reading = Reading { reader: "tune --spec", ..Folder::read(tuned.path()).unwrap().terminal() };
             self.check_reading(&reading, failed, situation);
@@ -260,7 +261,7 @@ impl Case {
 
 /// Runs `command` in a new folder. The sweep that `confirm` needs has no mishap.
 fn execute(project: &Project, command: Command, node: Node, cluster: &Cluster) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = folder_in_memory();
     if command == Command::Confirm {
         project.run(Command::Sweep, folder.path(), Existing::Resume, &Cluster::new(node, Mishap::None));
     }

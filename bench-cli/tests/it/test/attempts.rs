@@ -2,20 +2,14 @@
 #![cfg(simulated)]
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
+use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, stderr, stdout};
 
-static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
-    let node = Path::new(env!("CARGO_TARGET_TMPDIR")).join("habits");
-    let built =
-        Command::new("go").args(["build", "-o"]).arg(&node).arg(fixture_node("workloads/habits.go")).status();
-    assert!(built.unwrap().success());
-    node
-});
+static NODE: LazyLock<PathBuf> = LazyLock::new(|| go_program(&fixture_node("workloads/habits.go")));
 
 const ECHO: &str = "test -w echo --node-count 1 --time-limit 1 --seed 1";
 const IDS: &str = "test -w unique-ids --time-limit 1 --rate 10 --seed 1";

@@ -1,9 +1,9 @@
 //! Maps the fields of a `sweep.csv` or a side table to columns by name, whatever their order and case.
 
 use std::cell::OnceCell;
-use std::collections::HashSet;
 
 use csv::StringRecord;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::columns::{Column, TIME, all, blank};
 use super::table::Table;
@@ -34,29 +34,30 @@ impl ColumnLayout {
         own: &[String],
     ) -> Result<ColumnLayout, String> {
         let named: Vec<(usize, &str)> = names.enumerate().filter(|(_, name)| !name.is_empty()).collect();
-        let mut seen = HashSet::new();
+        let mut seen = FxHashSet::default();
         if let Some((_, name)) = named.iter().find(|(_, name)| !seen.insert(*name)) {
             return Err(format!("there are two columns {name:?}; remove one of them"));
         }
-        let index = |column: &'static Column| {
-            let (index, _) = named.iter().find(|(_, name)| name.eq_ignore_ascii_case(column.name))?;
-            Some((*index, column))
-        };
-        let own = own.iter().map(|own| {
-            let found = named.iter().find(|(_, name)| name.eq_ignore_ascii_case(own));
-            match found {
-                None if !OPTIONAL.contains(&own.as_str()) => Err(format!("there is no column {own:?}")),
-                found => Ok(found.map(|(index, _)| *index)),
-            }
+        // Of two names that differ only in case, the first counts.
+        let indices: FxHashMap<String, usize> =
+            named.iter().rev().map(|(index, name)| (name.to_ascii_lowercase(), *index)).collect();
+        let own = own.iter().map(|own| match indices.get(own) {
+            None if !OPTIONAL.contains(&own.as_str()) => Err(format!("there is no column {own:?}")),
+            found => Ok(found.copied()),
         });
         let own: Vec<Option<usize>> = own.collect::<Result<_, _>>()?;
-        let is_fixed = |name: &str| all().iter().any(|column| name.eq_ignore_ascii_case(column.name));
-        let parameters = named.iter().filter(|(index, name)| !is_fixed(name) && !own.contains(&Some(*index)));
+        let fixed: Vec<(usize, &Column)> =
+            all().iter().filter_map(|column| Some((*indices.get(column.name)?, column))).collect();
+        let known: FxHashSet<usize> =
+            fixed.iter().map(|(index, _)| *index).chain(own.iter().flatten().copied()).collect();
+        let parameters = named.iter().filter(|(index, name)| {
+            !known.contains(index) && !all().iter().any(|column| name.eq_ignore_ascii_case(column.name))
+        });
         // Some programs convert all column names to upper case. Undo that for parameter columns.
         let restored =
             |name: &str| if name.starts_with("PARAM_") { name.to_lowercase() } else { name.to_owned() };
         Ok(ColumnLayout {
-            fixed: all().iter().filter_map(index).collect(),
+            fixed,
             parameters: parameters.map(|(index, name)| (*index, restored(name))).collect(),
             own,
             width: named.last().map_or(0, |(index, _)| index + 1),

@@ -30,25 +30,32 @@ impl<'a> Table<'a> {
     /// If there is no such header, returns the first required column that the best candidate lacks.
     pub(super) fn find(text: &'a str, required: &[&'static str]) -> Result<Table<'a>, &'static str> {
         let starts = std::iter::once(0).chain(text.match_indices('\n').map(|(end, _)| end + 1));
-        let tables = starts.take(MAX_HEADER_LINE).enumerate().flat_map(|(lines_above, start)| {
-            let text = &text[start..];
-            [',', ';', '\t'].map(|delimiter| Table {
-                text,
-                lines_above,
-                delimiter,
-                has_decimal_commas: false,
+        let tables: Vec<Table<'_>> = starts
+            .take(MAX_HEADER_LINE)
+            .enumerate()
+            .flat_map(|(lines_above, start)| {
+                let text = &text[start..];
+                [',', ';', '\t'].map(|delimiter| Table {
+                    text,
+                    lines_above,
+                    delimiter,
+                    has_decimal_commas: false,
+                })
             })
-        });
+            .collect();
         let missing = |table: &Table<'_>| -> Vec<&'static str> {
             let names = table.text.lines().next().unwrap_or_default().split(table.delimiter);
             let names: Vec<&str> = names.map(|name| name.trim().trim_matches('"')).collect();
             let is_missing = |name: &&str| names.iter().all(|other| !other.eq_ignore_ascii_case(name));
             required.iter().copied().filter(is_missing).collect()
         };
-        let best = tables.min_by_key(|table| missing(table).len()).expect("every text has a first line");
-        match missing(&best).first() {
+        let complete = tables.iter().find(|table| missing(table).is_empty());
+        let best = complete
+            .or_else(|| tables.iter().min_by_key(|table| missing(table).len()))
+            .expect("every text has a first line");
+        match missing(best).first() {
             Some(name) => Err(name),
-            None => Ok(Table { has_decimal_commas: best.uses_decimal_commas(), ..best }),
+            None => Ok(Table { has_decimal_commas: best.uses_decimal_commas(), ..*best }),
         }
     }
 

@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::hash::Hasher as _;
+use std::io::Read as _;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
@@ -54,8 +55,15 @@ pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
 
 /// Like [`digest`], but much faster. It only tells apart the builds within one release, so it may change.
 fn checksum(program: &Path) -> anyhow::Result<String> {
-    let bytes = fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
-    Ok(format!("{:08x}", crc32fast::hash(&bytes)))
+    let mut file = fs::File::open(program).with_context(|| format!("cannot read {}", program.display()))?;
+    let mut hasher = crc32fast::Hasher::new();
+    let mut buffer = vec![0; 1 << 16];
+    loop {
+        match file.read(&mut buffer).with_context(|| format!("cannot read {}", program.display()))? {
+            0 => return Ok(format!("{:08x}", hasher.finalize())),
+            length => hasher.update(&buffer[..length]),
+        }
+    }
 }
 
 impl Origin {

@@ -1,23 +1,5 @@
-//! The in-process backend: the harness and the `node` crate's state machines, in simulated time.
-//!
-//! Network, workload, faults, history and checks come from the harness, which the embedded runner drives as
-//! well. Only the clock and the way to reach a node differ. Time jumps from one deadline to the next, so a
-//! run of 30 s takes milliseconds. The same seed gives the same history on every platform.
-//!
-//! ```text
-//!  harness ──► processes (stdin, wake-ups) ──► node's state machine ──► pipes (stdout) ──► harness
-//! ```
-//!
-//! # Performance
-//!
-//! `make bench` measures the cost of a run. Time is spread evenly over the event loop, the nodes, the
-//! [timer queues](node::TimerQueue), random delays and the checker. A message passes through up to four
-//! queues, and changing the order in which they are served changes the history.
+//! The in-process backend, which gives each run of the bundled node to [`bench_in_process`].
 
-mod json_len;
-mod payload;
-mod pipes;
-mod processes;
 mod simulation;
 
 use bench_harness::checker;
@@ -56,12 +38,14 @@ pub(super) async fn execute(
 /// Simulates one run and reduces it to the result that a sweep records.
 fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let RunSpec { settings, seed, .. } = spec;
-    let mut simulation = Simulation::new(settings, config, seed.unwrap_or_default()).with_routes();
-    if let Err(error) = simulation.run_to_end() {
+    let mut cluster =
+        bench_in_process::Simulation::new(settings, config, seed.unwrap_or_default()).with_routes();
+    if let Err(error) = cluster.run_to_end() {
         return Outcome::failed(Status::Crashed, error.to_string()).into();
     }
-    let (routes, traffic) = (simulation.take_routes(), simulation.traffic());
-    let finished = simulation.finish(settings);
+    let routes = cluster.take_routes();
+    let traffic = cluster.traffic();
+    let finished = Simulation { cluster }.finish(settings);
     let SimulatedRun { history, report, .. } = &finished;
     let findings = Findings::from_history(history, settings, report, &report.workload.stories, None);
     let outcome = Outcome::of(finished.metrics(), settings.recovery, || Some(0)).judged(findings);
@@ -105,7 +89,7 @@ mod tests {
             let config = config(strategy, 100);
             let mut simulation = Simulation::new(&settings, config, 1).with_journal();
             simulation.run_to_end().unwrap();
-            let traffic = simulation.traffic();
+            let traffic = simulation.cluster.traffic();
             let SimulatedRun { journal, history, counts, .. } = simulation.finish(&settings);
             assert_eq!(journal.unwrap().traffic(history.nodes()), traffic, "{strategy:?}");
             assert_eq!(traffic.messages, counts.servers.sent);

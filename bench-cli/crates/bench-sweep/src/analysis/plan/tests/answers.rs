@@ -38,13 +38,18 @@ fn assert_answers_pass(seeds: u64, skips_rest: bool) {
             "noise {noise}, {fast} % fast: {:.1} % pass, further runs {runs:?}, regret {regret:.1?} %",
             100.0 * rate
         );
-        assert!(skips_rest && fast > 0 || rate >= 0.95 && runs[1] < 15.0 && regret[2] < 15.0);
+        assert!(rate >= 0.95 && runs[1] < 15.0 && regret[2] < 15.0);
     }
 }
 
 #[test]
 fn recommended_values_pass() {
     assert_answers_pass(8, false);
+}
+
+#[test]
+fn first_answers_pass() {
+    assert_answers_pass(8, true);
 }
 
 #[test]

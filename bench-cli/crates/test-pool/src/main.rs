@@ -1,0 +1,68 @@
+//! Runs the tests of this workspace in one pool, slowest first, for `make test` and `make check`.
+//!
+//! `cargo test` runs one test binary at a time, and each waits for its slowest test. cargo-nextest does not, but a
+//! newcomer would have to install it first. As under nextest, each test gets a process of its own.
+
+mod list;
+mod pool;
+mod summary;
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Instant;
+
+use anyhow::{Context as _, ensure};
+use clap::Parser;
+
+use self::list::Suite;
+
+/// Many tests sleep, so each core gets several.
+const TESTS_PER_CORE: usize = 3;
+
+/// The names of the tests that start first, one on each line.
+const SLOWEST_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/slowest.txt");
+
+#[derive(Parser)]
+struct Flags {
+    /// Run only the tests whose names contain one of these words
+    #[arg(long, value_delimiter = ',')]
+    only: Vec<String>,
+    /// Also run the examples in the documentation
+    #[arg(long)]
+    doc: bool,
+    /// A program that starts each test of simulated time, for example as another user
+    #[arg(long)]
+    tracer_runner: Option<PathBuf>,
+    /// Store which tests were slowest, so that they start first from now on
+    #[arg(long, conflicts_with = "only")]
+    record: bool,
+    /// The `cargo test` command that selects the packages and targets
+    #[arg(last = true, required = true)]
+    cargo_test: Vec<String>,
+}
+
+fn main() -> anyhow::Result<ExitCode> {
+    let flags = Flags::parse();
+    let mut suite = Suite::build(&flags.cargo_test, flags.tracer_runner.as_deref())?;
+    if flags.doc {
+        suite.add_documentation(&flags.cargo_test);
+    }
+    if !flags.only.is_empty() {
+        suite.tests.retain(|test| flags.only.iter().any(|word| test.name.contains(word)));
+    }
+    ensure!(!suite.tests.is_empty(), "no test has {} in its name", flags.only.join(" or "));
+    let slowest = fs::read_to_string(SLOWEST_FILE).with_context(|| format!("cannot read {SLOWEST_FILE}"))?;
+    suite
+        .tests
+        .sort_by_cached_key(|test| slowest.lines().position(|name| name == test.name).unwrap_or(usize::MAX));
+
+    let began = Instant::now();
+    let width = TESTS_PER_CORE * std::thread::available_parallelism()?.get();
+    let outcomes = pool::run(suite.tests, width)?;
+    print!("{}", summary::render(&outcomes, suite.ignored, began.elapsed()));
+    if flags.record {
+        fs::write(SLOWEST_FILE, summary::slowest_names(&outcomes))?;
+    }
+    Ok(if outcomes.iter().all(|outcome| outcome.has_passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
