@@ -10,9 +10,10 @@ use bench_report::plot;
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
 use bench_report::sentences::standings::{Overview, Unfinished};
-use bench_report::sentences::{bytes, failures, slopes, unfinished};
+use bench_report::sentences::{bytes, change, failures, slopes, unfinished};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
+use bench_sweep::analysis::compare::answers::{changes, have_comparable_rows};
 use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
@@ -222,8 +223,17 @@ pub(super) fn report(
     Warning::mixed_engines(all.records()).iter().for_each(|warning| errln!("warning: {warning}"));
     let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();
     let others = groups.split_off(1);
-    let compared = compare(&question, &groups[0], &others);
+    let mut compared = compare(&question, &groups[0], &others);
     let limits = all.limits();
+    let at_answers: Vec<Option<String>> =
+        (1..runs.len()).map(|index| change_at_answers(all, index, &limits)).collect();
+    if !args.fail_on_regression && args.format != DifferencesFormat::Json {
+        for (index, differences) in compared.iter_mut().enumerate() {
+            if at_answers[index].is_some() && !have_comparable_rows(&runs[0], &runs[index + 1]) {
+                differences.clear();
+            }
+        }
+    }
     let gates = match args.fail_on_regression {
         true => regression(&gated[0], &gated[1..], (&question, &limits), args.subset.required()),
         false => Vec::new(),
@@ -235,6 +245,7 @@ pub(super) fn report(
     for index in (0..others.len()).filter(|&index| compared[index].is_empty()) {
         let why = nothing_to_compare([(&labels[0], sweeps[0]), (&labels[index + 1], sweeps[index + 1])]);
         match (gates.is_empty(), combined) {
+            (true, _) if at_answers[index].is_some() && args.format != DifferencesFormat::Json => {}
             (true, None) => {
                 bail!("{why}\nbench-cli plot draws any sweeps together, without a test of significance")
             }
@@ -281,7 +292,10 @@ pub(super) fn report(
     failed.extend(gaps(all, &limits, |runs| runs.gaps.grid.is_none()));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
-    let verdicts = if gates.is_empty() { overview.verdicts(can_repeat) } else { Vec::new() };
+    let mut verdicts: Vec<String> = at_answers.into_iter().flatten().collect();
+    if gates.is_empty() {
+        verdicts.extend(overview.verdicts(can_repeat));
+    }
     let range = combined.map_or(FitRange::ALL, |combined| combined.fit_range());
     let beside_first = |index: usize| {
         // The figure may have another axis than the tests.
@@ -353,6 +367,21 @@ pub(super) fn report(
         errln!("{}", answers(gate::text).trim_end());
     }
     Ok(Outcome { status: gate::exit_status(&gates), closing })
+}
+
+/// Compares the sweep at `index` with the first, if either has searched for its answer, or does not batch.
+fn change_at_answers(
+    Sweeps { labels, runs, .. }: &Sweeps,
+    index: usize,
+    limits: &[Limits],
+) -> Option<String> {
+    let [before, after] = [&runs[0], &runs[index]];
+    let has_searched =
+        [before, after].iter().any(|sweep| sweep.freedom.is_some_and(|freedom| freedom.of_timeouts));
+    if !has_searched && have_comparable_rows(before, after) {
+        return None;
+    }
+    change::sentence([&labels[0], &labels[index]], &changes(before, after, limits))
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {

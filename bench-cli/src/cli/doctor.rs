@@ -80,7 +80,8 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
     let mut description = args.description.merged(&args.settings, &args.limits, &args.build)?;
-    let kept = args.description.open_node(&mut description, &args.build, false, args.runs.mode(false))?;
+    let kept =
+        args.description.open_node(&mut description, &args.build, false, None, args.runs.mode(false))?;
     let Description { file, build, .. } = description;
     let engine = flags.clock.engine().unwrap_or(file.engine);
     let has_workload = file.parameters.contains_key("workload");

@@ -2,14 +2,15 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_test::options::usage::UsageError;
 
 use super::output::artifacts::{CONFIRMATION, PARITY_TEXT};
 
-/// Returns the two sweeps in `root/results` or `root` whose rows were written last, the older one first.
-pub(super) fn two_sweeps(root: &Path) -> Result<[PathBuf; 2], UsageError> {
+/// Lists the sweeps in `root/results` and `root`, by when their rows were written.
+fn by_age(root: &Path) -> Vec<(SystemTime, PathBuf)> {
     let mut found = Vec::new();
     for parent in [Path::new("results"), Path::new("")] {
         for entry in fs::read_dir(root.join(parent)).into_iter().flatten().flatten() {
@@ -21,7 +22,19 @@ pub(super) fn two_sweeps(root: &Path) -> Result<[PathBuf; 2], UsageError> {
         }
     }
     found.sort();
-    let problem = match found.as_slice() {
+    found
+}
+
+pub(super) fn sweep(root: &Path) -> Result<PathBuf, UsageError> {
+    let latest = by_age(root).pop().map(|(_, folder)| folder);
+    latest.ok_or_else(|| {
+        UsageError::new("there is no sweep in results or this folder; name one: bench-cli plot SWEEP")
+    })
+}
+
+/// Returns the two latest sweeps, the older one first.
+pub(super) fn two_sweeps(root: &Path) -> Result<[PathBuf; 2], UsageError> {
+    let problem = match by_age(root).as_slice() {
         [.., (_, before), (_, after)] => return Ok([before.clone(), after.clone()]),
         [(_, only)] => format!("{} is the only sweep", only.display()),
         [] => "there is no sweep".to_owned(),

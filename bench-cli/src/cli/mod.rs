@@ -119,7 +119,7 @@ pub fn run() -> ExitCode {
         return status;
     }
     usage::warn_of_dashes(manual::flags);
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::try_parse_from(usage::arguments()) {
         Ok(cli) => cli,
         Err(error) if error.use_stderr() => usage::with_tip(error).exit(),
         Err(help) => {
@@ -195,7 +195,7 @@ fn with_output(written: io::Result<()>, status: ExitCode, failure: ExitCode) -> 
 /// ```
 pub fn run_as_child() -> Option<ExitCode> {
     programs::declare_startable();
-    let mut arguments = std::env::args_os().skip(1);
+    let mut arguments = usage::arguments().into_iter().skip(1);
     let command = arguments.next()?;
     if command == NODE_COMMAND {
         // Start the node before any other setup, such as logging, because each run starts many nodes.

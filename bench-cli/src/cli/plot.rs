@@ -13,6 +13,7 @@ use bench_report::{Sweep, plot};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::campaign::sweep::versions;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 use bench_test::options::usage::UsageError;
@@ -27,13 +28,14 @@ use super::gate::{self, FailIfArgs, SubsetArgs};
 use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, PICTURE_FORMATS};
 use super::output::files::{Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture};
 use super::sweeps::Sweeps;
-use super::{compare, output};
+use super::{compare, latest, output};
 
 /// Redraw the plots and the report of a sweep, or plot several
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
   bench-cli plot results/hub
   bench-cli plot results/hub -o hub.png
+  bench-cli plot results/mine --versions --format markdown -o designs.png
   bench-cli plot results/hub --plot frontier -o frontier.svg
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
   bench-cli plot results/hub --rename 'hub=Star topology' --no-others
@@ -51,8 +53,12 @@ Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no run
 With --fail-if, as for sweep; with --fail-on-regression, as for compare.")]
 pub struct PlotArgs {
     /// The folder of a sweep, its CSV, or a table that you typed; several are drawn together, and compared with the first
-    #[arg(value_name = "SWEEP", num_args = 1.., required = true)]
+    /// [default: the latest in results or this folder]
+    #[arg(value_name = "SWEEP")]
     csvs: Vec<PathBuf>,
+    /// Also show the earlier versions of the sweep, each as a design
+    #[arg(long)]
+    versions: bool,
     /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
     #[arg(long)]
     fail_on_regression: bool,
@@ -120,9 +126,30 @@ impl PaperArgs {
     }
 }
 
+impl PlotArgs {
+    /// Lists the sweeps to draw. Versions come oldest first.
+    fn sweeps(&self) -> anyhow::Result<Vec<PathBuf>> {
+        let mut named = self.csvs.clone();
+        if named.is_empty() {
+            named.push(latest::sweep(Path::new("."))?);
+            errln!("the latest sweep: {}", named[0].display());
+        }
+        let mut sweeps = Vec::new();
+        for sweep in named {
+            if self.versions {
+                let earlier = versions::earlier(&csv_of(&sweep).with_file_name(""));
+                sweeps.extend(earlier.into_iter().filter(|version| versions::has_rows(version)));
+            }
+            sweeps.push(sweep);
+        }
+        Ok(sweeps)
+    }
+}
+
 /// Redraws the plots and the report of one sweep, or compares several sweeps.
 pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
-    let path = match args.csvs.as_slice() {
+    let sweeps = args.sweeps()?;
+    let path = match sweeps.as_slice() {
         [one] => one,
         several => return compare_all(args, several),
     };
@@ -191,7 +218,7 @@ fn redraw(
         output::print(&conclusions, spec.as_ref(), &outputs.folder, extent);
     }
     ensure!(
-        records.iter().any(RunRecord::is_ok),
+        records.iter().chain(conclusions.with_lines().runs().grid()).any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} passed",
         csv.display()
     );

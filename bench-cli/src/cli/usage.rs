@@ -2,6 +2,7 @@
 
 mod overridden;
 
+use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -15,6 +16,41 @@ use bench_test::program::{build_instead, is_executable, on_path};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 pub(super) const WRONG_USAGE: u8 = 2;
+
+/// Returns the command line, on which `sweep PATH` and `test PATH` stand for `--source PATH`.
+pub(super) fn arguments() -> Vec<OsString> {
+    let mut words: Vec<OsString> = std::env::args_os().collect();
+    if let Some(index) = bare_source(&words) {
+        words.insert(index, "--source".into());
+    }
+    words
+}
+
+/// Finds the path that is the value of no flag, if no flag names the node.
+fn bare_source(words: &[OsString]) -> Option<usize> {
+    let words: Vec<_> =
+        words.iter().map(|word| word.to_string_lossy()).take_while(|word| word != "--").collect();
+    let has = |flag: &str| words.iter().any(|word| word.split('=').next() == Some(flag));
+    // Under Maelstrom, `test` gives such a word to the program of --bin.
+    if !["sweep", "test"].contains(&words.get(1)?.as_ref())
+        || has("--source")
+        || has("--bin") && !has("--build")
+    {
+        return None;
+    }
+    let is_path = |word: &str| !word.starts_with('-') && Path::new(word).exists();
+    (2..words.len()).find(|&index| is_path(&words[index]) && !may_take_value(&words[1], &words[index - 1]))
+}
+
+fn may_take_value(command: &str, word: &str) -> bool {
+    let cli = <super::Cli as clap::CommandFactory>::command();
+    let flags = cli.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
+    let is_switch = flags.filter(|flag| !flag.get_action().takes_values()).any(|flag| {
+        flag.get_long().is_some_and(|long| word == format!("--{long}"))
+            || flag.get_short().is_some_and(|short| word == format!("-{short}"))
+    });
+    word.starts_with('-') && !word.contains('=') && !is_switch
+}
 
 /// Explains an unknown flag, or an unexpected argument that may be the rest of an unquoted value with a space.
 pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {

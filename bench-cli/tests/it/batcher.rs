@@ -114,7 +114,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
     let slow = says(&place, &sweep(far), 0, "Forecast for a tree");
     assert_says(&slow, &["It needs fewer hops", "a tree with four children for each node"]);
     assert!(!place.path("out/answer/batcher").exists());
-    assert_eq!(records(&place.path("out/answer/tree4")).len(), 2);
+    assert_eq!(records(&place.path("out/answer/tree4")).len(), 4);
     for no_advice in ["--topology grid", "--batch-timeout none"] {
         assert!(!says(&place, &sweep(&format!("{far} {no_advice}")), 0, "as it is").contains("Forecast"));
     }

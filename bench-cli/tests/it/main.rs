@@ -22,6 +22,7 @@ mod confirm;
 mod docs;
 mod doctor;
 mod every_failure;
+mod family;
 mod gate;
 mod import;
 mod library;

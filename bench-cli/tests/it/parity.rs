@@ -66,7 +66,9 @@ fn parity_replaces_a_sweep_only_by_force() {
     let first = rows("two");
     run(&format!("{parity} two")).success().stderr(predicate::str::contains("all 6 runs are done already"));
     assert!(rows("two") == first);
-    run(&format!("{parity} two --seed 9")).failure().stderr(predicate::str::contains("--seed 9 --force\n"));
+    run(&format!("{parity} two --seed 9"))
+        .failure()
+        .stderr(predicate::str::contains("--seed 9 --out two-2\n"));
     assert!(rows("two") == first);
     run(&format!("{parity} two --seed 9 --force")).stderr(predicate::str::contains("6 runs, "));
     assert!(rows("two") != first);

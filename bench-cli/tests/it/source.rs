@@ -77,8 +77,15 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
     says(&place, "confirm out --runs 2", 0, "400");
 
     fs::write(place.path("tuning.py"), "# moved\nRESEND_AFTER = 3.0\nWINDOW=0.4\n").unwrap();
-    says(&place, &sweep, 1, "the node's source has changed");
-    says(&place, "sweep --spec out --out again --batch-timeout 50 --runs 1", 0, "batch timeout: tuning.py:3");
+    says(&place, "sweep --spec out --out out", 1, "the node's source has changed");
+    says(&place, "sweep --spec out --out again --batch-timeout 50 --runs 1", 0, "timer: tuning.py:3");
+
+    let earlier = records(&place.path("out"));
+    let said = says(&place, &sweep, 0, "its earlier sweep is now out.v1");
+    let change = said.lines().find(|line| line.starts_with("since the last version: "));
+    assert!(change.is_some_and(|line| line.contains("msgs/op (within the noise)")), "{said}");
+    assert_eq!(records(&place.path("out.v1")), earlier);
+    says(&place, "plot out --versions --format markdown -o versions.svg", 0, "out.v1");
 }
 
 #[test]
@@ -200,7 +207,7 @@ fn a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the
     fs::write(place.path("notes.md"), "2").unwrap();
     says(&place, &sweep("faster"), 0, "done already");
     fs::write(place.path("config.json"), "2").unwrap();
-    says(&place, &sweep("faster"), 1, "has changed since its first run (config.json)");
+    says(&place, "sweep --spec faster --out faster", 1, "has changed since its first run (config.json)");
     assert_eq!(fs::read_to_string(place.path("base/.gitignore")).unwrap(), "/runs/\n");
 }
 

@@ -66,12 +66,9 @@ fn go_says_which_files_are_programs() {
     }
     let module = ("go.mod", "module node\ngo 1.19\n");
     let ignored = format!("//go:build ignore\n\n{GO}");
-    assert_choice(
-        &[module, ("main.go", GO), ("broadcast.go", &ignored), ("_3e.go", GO)],
-        "batch timeout: main.go",
-    );
-    assert_choice(&[module, ("main.go", GO), ("broadcast/main.go", GO)], "batch timeout: broadcast/main.go");
-    assert_choice(&[module, ("main.go", GO), ("tools/main.go", GO)], "batch timeout: main.go");
+    assert_choice(&[module, ("main.go", GO), ("broadcast.go", &ignored), ("_3e.go", GO)], "--vary main.go");
+    assert_choice(&[module, ("main.go", GO), ("broadcast/main.go", GO)], "--vary broadcast/main.go");
+    assert_choice(&[module, ("main.go", GO), ("tools/main.go", GO)], "--vary main.go");
 }
 
 #[test]
@@ -83,7 +80,7 @@ fn vendored_code_and_the_links_of_tools_have_no_constants() {
         symlink(store.path(""), place.path(link)).unwrap();
     }
     let said = said(&place, "sweep --source . --build make --bin node --runs 1 --dry-run");
-    assert!(said.contains("batch timeout: node.c:1"), "{said}");
+    assert!(said.contains("--vary node.c:1"), "{said}");
 }
 
 #[test]
@@ -97,7 +94,7 @@ fn an_edit_to_any_reachable_module_ends_a_sweep_and_no_copy_stays() {
     said(&place, sweep);
     assert!(said(&place, sweep).contains("done already"));
     fs::write(place.path("app/peers.py"), "broken = True\n").unwrap();
-    assert!(said(&place, sweep).contains("has changed since its first run (app/peers.py)"));
+    assert!(said(&place, sweep).contains("its earlier sweep is now out.v1"));
     let cached = fs::read_dir(place.path(".cache/bench-cli")).unwrap();
     assert!(cached.flatten().all(|entry| entry.path().is_file()));
 }

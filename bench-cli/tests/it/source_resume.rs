@@ -9,6 +9,8 @@ use crate::source::{python_node, says};
 
 const SWEEP: &str = "sweep --source node.py --vary WINDOW --engine simulated --seed 1 --node-count 1 --rate 10 \
                      --time-limit 1 --recovery 1 --runs 1 --batch-timeout 200 --out out";
+/// Unlike [`SWEEP`], it begins no new version after an edit.
+const RESUME: &str = "sweep --spec out --out out";
 const RESUMED: &str = "done already";
 
 fn swept_node() -> Place {
@@ -26,18 +28,18 @@ fn a_refusal_names_the_file_that_is_changed_new_or_gone() {
     let place = swept_node();
     fs::write(place.path("node.json"), "2").unwrap();
     fs::write(place.path(".env"), "").unwrap();
-    let said = says(&place, SWEEP, 1, "(node.json");
-    assert!(said.contains(".env is new") && said.contains("--force"), "{said}");
+    let said = says(&place, RESUME, 1, "(node.json");
+    assert!(said.contains(".env is new") && said.contains("--out out-2"), "{said}");
     fs::remove_file(place.path(".env")).unwrap();
     fs::remove_file(place.path("node.json")).unwrap();
-    says(&place, SWEEP, 1, "(node.json is gone)");
+    says(&place, RESUME, 1, "(node.json is gone)");
 
     fs::write(place.path("node.json"), "1").unwrap();
     fs::write(place.path("README.md"), "").unwrap();
     fs::write(place.path("uv.lock"), "1").unwrap();
     says(&place, SWEEP, 0, RESUMED);
     fs::write(place.path("uv.lock"), "2").unwrap();
-    says(&place, SWEEP, 1, "(uv.lock)");
+    says(&place, RESUME, 1, "(uv.lock)");
 }
 
 #[test]
@@ -73,7 +75,7 @@ fn an_older_folder_resumes_and_names_the_newer_files_that_it_cannot_check() {
         says(&place, SWEEP, 0, "the runs in out are older than node.json");
     }
     fs::write(place.path("tuning.py"), "RESEND_AFTER = 3.0\nWINDOW = 0.2\n").unwrap();
-    says(&place, SWEEP, 1, "(tuning.py)");
+    says(&place, RESUME, 1, "(tuning.py)");
 }
 
 #[test]
@@ -92,8 +94,10 @@ fn a_script_in_the_home_folder_takes_only_its_namesakes() {
     assert_eq!(sweep(), Some(0));
     fs::write(place.path(".netrc"), "").unwrap();
     assert_eq!(sweep(), Some(0));
+    assert!(!place.path("out.v1").exists());
     fs::write(place.path("node.json"), "2").unwrap();
-    assert_eq!(sweep(), Some(1));
+    assert_eq!(sweep(), Some(0));
+    assert!(place.path("out.v1").exists());
 }
 
 #[test]

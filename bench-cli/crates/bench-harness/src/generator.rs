@@ -133,12 +133,6 @@ impl Generator {
         self.cutoff = Some(Time::ZERO);
     }
 
-    /// Generates no further client operation, and ends the time limit at `end` at the latest.
-    pub(crate) fn cut_short(&mut self, end: Time) {
-        self.limit_operations(0);
-        self.cutoff = Some(self.cutoff.map_or(end, |cutoff| cutoff.min(end)));
-    }
-
     /// Starts the time limit at `now` unless it is already running, and returns its deadline. A run with a
     /// rate of zero must call this, since it has no first operation to start the limit.
     pub fn start_limit(&mut self, now: Time) -> Time {

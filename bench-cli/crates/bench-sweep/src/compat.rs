@@ -208,3 +208,13 @@ pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)>
         accepted.max_by(|a, b| width(&a.0).total_cmp(&width(&b.0)))
     })
 }
+
+impl crate::record::RunRecord {
+    /// Takes the result from a row whose clients f8b020d3 stopped early. That release marked it only by a warning.
+    pub(crate) fn void_if_cut_short(&mut self) {
+        if self.warning().is_some_and(|warning| warning.to_lowercase().contains("it was cut short after ")) {
+            self.measured.status = crate::record::Status::RunnerFailed;
+            "an earlier release cut it short; resuming repeats it".clone_into(&mut self.measured.reason);
+        }
+    }
+}

@@ -172,6 +172,8 @@ pub(crate) struct Resumed {
     pub description: Option<Description>,
     /// The engine of its recorded runs.
     engine: Option<EngineKind>,
+    /// The sweep's folder, if an edit of the node starts a new version there.
+    pub versioned: Option<PathBuf>,
     /// What `--maelstrom` named for them.
     maelstrom: Option<PathBuf>,
 }
@@ -185,7 +187,7 @@ impl Resumed {
         let description = folders.iter().find_map(|folder| folder::description_in(folder).transpose());
         let engine = folders.iter().find_map(|folder| folder::engine_in(folder));
         let maelstrom = folders.iter().find_map(|folder| folder::maelstrom_in(folder));
-        Ok(Resumed { description: description.transpose()?, engine, maelstrom })
+        Ok(Resumed { description: description.transpose()?, engine, maelstrom, versioned: None })
     }
 }
 
@@ -234,7 +236,7 @@ impl DescriptionArgs {
         if let Some(stored) = resumed.description {
             description = description.resuming(stored);
         }
-        let node = self.open_node(&mut description, build, is_resumed, mode)?;
+        let node = self.open_node(&mut description, build, is_resumed, resumed.versioned.as_deref(), mode)?;
         let file = &description.file;
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, engine_reason) =
@@ -252,6 +254,7 @@ impl DescriptionArgs {
         description: &mut Description,
         build: &BuildArgs,
         is_resumed: bool,
+        versioned: Option<&Path>,
         mode: Mode,
     ) -> anyhow::Result<KeptNode> {
         let (vary, challenge) =
@@ -265,6 +268,7 @@ impl DescriptionArgs {
                 is_resumed,
                 has_timeouts: self.batch_timeout.is_some(),
                 spec: self.spec.as_deref(),
+                versioned,
             },
             mode,
         )
@@ -338,11 +342,16 @@ impl DescriptionArgs {
         Freedom {
             of_timeouts: self.batch_timeout.is_none() && has_defaults,
             of_runs: self.repetitions.is_none()
+                && self.batch_timeout.is_none()
                 && spec.grid.repetitions == DEFAULT_REPETITIONS
                 && (self.spec.is_none() || is_resumed),
             of_topology: !settings.given.contains_key("topology"),
             skips_rest: false,
         }
+    }
+
+    pub(crate) fn has_spec(&self) -> bool {
+        self.spec.is_some()
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.

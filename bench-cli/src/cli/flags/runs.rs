@@ -43,8 +43,10 @@ pub struct RunArgs {
     #[arg(long, value_name = "TIME", hide_short_help = true, value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     run_timeout: Option<Duration>,
     /// The runs whose files to keep; a run of Maelstrom takes about 15 MB
-    #[arg(long, value_parser = one_of(&KEEP), default_value = "all", ignore_case = true, hide_short_help = true)]
-    keep: Keep,
+    ///
+    /// [default: all; but the runs of an answer or a forecast keep the logs of their nodes only if they fail]
+    #[arg(long, value_parser = one_of(&KEEP),  ignore_case = true, hide_short_help = true)]
+    keep: Option<Keep>,
     /// Skip the checks before the first run: that the node answers, and that Maelstrom has what it needs
     #[arg(long, hide_short_help = true)]
     skip_preflight: bool,
@@ -101,7 +103,7 @@ impl RunArgs {
         directory: &Path,
         existing: Existing,
         engine: &EngineArgs,
-        kept_node: KeptNode,
+        mut kept_node: KeptNode,
         notice: &'static str,
     ) -> anyhow::Result<Options> {
         let mut kept = engine.maelstrom_args()?;
@@ -109,11 +111,12 @@ impl RunArgs {
             kept.extend(["--run-timeout".to_owned(), durations::typed(timeout)]);
         }
         invocation::keep_flags(&kept);
+        kept_node.keeps_all_logs = self.keep == Some(Keep::All);
         Ok(Options {
             existing,
             jobs: self.jobs,
             deadline: self.run_timeout,
-            keep: self.keep,
+            keep: self.keep.unwrap_or(Keep::All),
             preflight: !self.skip_preflight,
             programs: engine.programs()?,
             kept_node,
@@ -132,7 +135,7 @@ impl RunArgs {
         if let Some(timeout) = self.run_timeout {
             flag("run-timeout", durations::typed(timeout));
         }
-        for (name, _) in KEEP.iter().filter(|(_, keep)| *keep == self.keep && *keep != Keep::All) {
+        for (name, _) in KEEP.iter().filter(|(_, keep)| Some(*keep) == self.keep) {
             flag("keep", (*name).to_owned());
         }
         if self.skip_preflight {
@@ -144,7 +147,10 @@ impl RunArgs {
     /// Warns that `--run-timeout` and `--keep` have no effect if the runs of `spec` execute inside this
     /// process, since such runs have no child processes or files.
     pub(crate) fn warn_if_in_process(&self, spec: &SweepSpec) {
-        let given = [("--run-timeout", self.run_timeout.is_some()), ("--keep", self.keep != Keep::All)];
+        let given = [
+            ("--run-timeout", self.run_timeout.is_some()),
+            ("--keep", self.keep.is_some_and(|keep| keep != Keep::All)),
+        ];
         for (flag, _) in given.iter().filter(|(_, is_given)| *is_given && !spec.backend().spawns_process()) {
             no_effect::warn(
                 flag,

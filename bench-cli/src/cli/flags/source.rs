@@ -2,7 +2,7 @@
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
-use bench_sweep::campaign::sweep::KeptNode;
+use bench_sweep::campaign::sweep::{KeptNode, versions};
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::description::Build;
@@ -19,6 +19,8 @@ use bench_test::signals;
 use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
 use bench_test::source::{Found, Timer};
 use std::path::Path;
+
+use crate::cli::output::earlier::Earlier;
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +40,8 @@ pub(super) struct Given<'a> {
     pub has_timeouts: bool,
     /// The file of `--spec`.
     pub spec: Option<&'a Path>,
+    /// The sweep's folder, if an edit of the node starts a new version there.
+    pub versioned: Option<&'a Path>,
 }
 
 /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
@@ -45,7 +49,7 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     let Description { file, build, .. } = description;
     file.node.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
     let path = file.node.bin.clone().unwrap_or_default();
-    let lacked_timeout = restore_timeouts(file, build, given);
+    let mut lacked_timeout = restore_timeouts(file, build, given);
     let (Some(recipe), Some(table)) = (build.recipe(&path), &build.source) else {
         ensure!(
             given.vary.is_empty(),
@@ -71,7 +75,21 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     let path = source.chosen().unwrap_or(&path).to_owned();
     let recipe = Recipe { path: &path, ..recipe };
     file.node.bin = Some(path.clone());
-    source.select(given.vary, &table.vary)?;
+
+    let mut is_resumed = given.is_resumed;
+    let mut anchors = table.vary.clone();
+    if let Some(directory) = given.versioned {
+        // New code may have gained or lost a timer, so nothing that was found out about other code holds.
+        let findings = versions::findings_on(&mut source, directory);
+        is_resumed = findings.is_some();
+        let findings = findings.unwrap_or_default();
+        lacked_timeout = findings.batcher_timeouts.is_some();
+        anchors = findings.vary;
+        if !is_resumed && !mode.is_quiet {
+            Earlier::read(directory).iter().for_each(Earlier::announce);
+        }
+    }
+    source.select(given.vary, &anchors)?;
     match_parameters(&mut source, file)?;
 
     // Simulated time has every setting.
@@ -82,9 +100,9 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     let run = spec.first_run()?;
     let mut found = Found::default();
     if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) {
-        let is_decided = given.is_resumed && source.mentions_variable();
+        let is_decided = is_resumed && source.mentions_variable();
         let effort = if mode.is_dry_run || is_decided { Effort::ReadOnly } else { Effort::Experiment };
-        if given.is_resumed && lacked_timeout {
+        if is_resumed && lacked_timeout {
             found.timer = Timer::None;
         } else {
             found = find_timeout(&mut source, &spec, &path, effort)?;

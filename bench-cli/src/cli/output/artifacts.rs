@@ -106,6 +106,17 @@ fn remove_written(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()
     store_written(folder, &written)
 }
 
+/// Removes the reports and the patches if one of those is `patch`, which a run has just refuted.
+pub(crate) fn withdraw(folder: &Path, patch: &Path) -> anyhow::Result<()> {
+    let Ok(refuted) = fs::read(patch) else { return Ok(()) };
+    let patches = found(folder, |name| USUAL_PATCHES.contains(&name) || is_like_patch(name))?;
+    if patches.iter().any(|file| fs::read(file).is_ok_and(|patch| patch == refuted)) {
+        remove(folder)
+    } else {
+        Ok(())
+    }
+}
+
 pub(super) fn remove_patches(folder: &Path) -> anyhow::Result<()> {
     remove_written(folder, |name| USUAL_PATCHES.contains(&name) || is_like_patch(name))
 }

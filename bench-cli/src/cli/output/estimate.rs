@@ -36,10 +36,6 @@ impl Estimate {
         self.runs_after
     }
 
-    pub fn is_short(&self, record: &RunRecord) -> bool {
-        self.of_wave != self.full && record.settings().recovery < self.full.recovery
-    }
-
     pub fn count(&mut self, record: &RunRecord) {
         let length = if self.of_wave == self.full { self.full } else { Length::of(record.settings()) };
         self.recent.push_front((length, record.measured.duration, record.is_simulated()));

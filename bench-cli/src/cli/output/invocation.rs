@@ -68,7 +68,7 @@ fn with_program(text: &str, program: &str) -> String {
 pub(crate) struct Commands {
     /// Resumes the sweep.
     pub resume: String,
-    /// Starts over and replaces the earlier results.
+    /// Starts over in a new folder, and so deletes nothing.
     pub restart: String,
 }
 
@@ -76,10 +76,10 @@ impl Commands {
     /// Derives both commands from the command line `words`, whose output folder is `directory`.
     pub fn new(words: impl IntoIterator<Item = OsString>, directory: &Path) -> Commands {
         let words = words.into_iter().map(|word| word.to_string_lossy().into_owned()).collect::<Vec<_>>();
-        let restart = with_output_dir(without_flags(&words, &["--force", "--retry-failed"]), directory);
+        let restart = without_output_dir(without_flags(&words, &["--force", "--retry-failed"]));
         Commands {
             resume: resume(&words, directory),
-            restart: shell::join(&with_flags(restart, ["--force".to_owned()])),
+            restart: shell::join(&with_output_dir(restart, &free_folder_beside(directory))),
         }
     }
 }
@@ -125,6 +125,24 @@ pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
     resume(&with_flags(words, [flag.to_owned()]), directory)
 }
 
+/// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist.
+fn free_folder_beside(directory: &Path) -> PathBuf {
+    let name = directory.file_name().map_or("sweep".into(), |name| name.to_string_lossy());
+    let mut folders = (2_u32..).map(|number| directory.with_file_name(format!("{name}-{number}")));
+    folders.find(|folder| !folder.exists()).expect("some number is free")
+}
+
+fn without_output_dir(mut words: Vec<String>) -> Vec<String> {
+    for index in (1..end_of_flags(&words)).rev() {
+        let flag = words[index].split('=').next().unwrap_or_default();
+        if ["--out", "--name"].contains(&flag) && words[index - 1] != "--node-args" {
+            let length = if words[index] == flag { 2 } else { 1 };
+            words.drain(index..words.len().min(index + length));
+        }
+    }
+    words
+}
+
 fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {
     let names_output_dir = |word: &String| {
         ["--out", "--name"].iter().any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
@@ -167,13 +185,13 @@ mod tests {
     }
 
     #[test]
-    fn to_start_over_takes_one_force() {
+    fn to_start_over_takes_a_new_folder() {
         let restart = |line: &str| {
             let words = words(line).into_iter().map(OsString::from);
             Commands::new(words, Path::new("x")).restart
         };
-        assert_eq!(restart("b sweep --retry-failed --rate 5"), "b sweep --rate 5 --out x --force");
-        assert_eq!(restart("b sweep -- --force --out y"), "b sweep --out x --force -- --force --out y");
-        assert_eq!(restart("b sweep --force --out y"), "b sweep --out y --force");
+        assert_eq!(restart("b sweep --retry-failed --rate 5"), "b sweep --rate 5 --out x-2");
+        assert_eq!(restart("b sweep -- --force --out y"), "b sweep --out x-2 -- --force --out y");
+        assert_eq!(restart("b sweep --force --out y"), "b sweep --out x-2");
     }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod answer;
 pub mod artifacts;
+pub(crate) mod earlier;
 mod estimate;
 pub mod files;
 pub mod invocation;
@@ -25,6 +26,7 @@ use bench_test::options::shell;
 use bench_test::output::{terminal, wrap};
 use bench_test::{out, outln};
 
+use self::earlier::Earlier;
 use self::files::Written;
 use self::files::{Outputs, write_all};
 use super::flags::display::{Extent, FormatArgs};
@@ -51,18 +53,38 @@ pub(crate) struct Reports<'a> {
 impl Reports<'_> {
     /// Writes the plots, the report and the patches of a sweep, and prints its tables and its answer.
     pub fn publish(&self, ended: &SweepResult) -> anyhow::Result<()> {
-        self.publish_with_size(ended, None)
+        self.publish_with_size(ended, None, None)
     }
 
-    /// Like [`Reports::publish`]. With the sweep's `options`, it also says how large the folder is.
-    pub fn publish_with_size(&self, ended: &SweepResult, options: Option<&Options>) -> anyhow::Result<()> {
+    /// Like [`Reports::publish`]. With the sweep's `options`, it also says how large the folder is, and with an
+    /// `earlier` version what has changed.
+    pub fn publish_with_size(
+        &self,
+        ended: &SweepResult,
+        options: Option<&Options>,
+        earlier: Option<&Earlier>,
+    ) -> anyhow::Result<()> {
         signals::mark_runs_finished();
         self.conclude(ended, |conclusions, write| {
             print_tables(conclusions, self.directory, self.extent);
             let written = write().map(|written| written.print(self.extent));
             options.iter().for_each(|options| print_size(&ended.records, options));
+            if let Some(earlier) = earlier
+                && !ended.stopped
+            {
+                earlier.print_change(conclusions);
+            }
             // The answer comes last, and even if a file could not be written.
-            print_advice(conclusions, Some(&ended.spec), self.directory, self.extent);
+            if ended.stopped && options.is_some() && self.extent == Extent::Brief {
+                // The sweep itself says what is left, and how to resume.
+                answer::print(
+                    &bench_report::sentences::answer::so_far(conclusions),
+                    conclusions,
+                    self.directory,
+                );
+            } else {
+                print_advice(conclusions, Some(&ended.spec), self.directory, self.extent);
+            }
             written
         })
     }
@@ -89,7 +111,7 @@ impl Reports<'_> {
 
 /// Prints how much disk space a large sweep takes.
 pub(super) fn print_size(records: &[RunRecord], options: &Options) {
-    size_note(records, options).iter().for_each(|note| out!("{}", wrap::wrapped(note, prose_width())));
+    size_note(records, options).iter().for_each(|note| outln!("{note}"));
 }
 
 /// Prints the tables of a sweep, and which configurations meet the limits.

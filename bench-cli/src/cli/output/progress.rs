@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::io::IsTerminal as _;
+
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -85,7 +85,7 @@ impl Screen {
 
     /// On a terminal, lets the notes of each round replace those of the last, unless `--verbose` was given.
     pub(crate) fn in_rounds(self) -> Screen {
-        let has_ticker = self.detail == Detail::Runs && std::io::stderr().is_terminal();
+        let has_ticker = self.hides_runs();
         Screen { ticker: has_ticker.then(Ticker::new), ..self }
     }
 
@@ -158,7 +158,8 @@ impl Screen {
                 self.sweep.enable_steady_tick(Duration::from_millis(500));
             }
         }
-        let stage = if self.stage.is_empty() { String::new() } else { format!("{}: ", self.stage) };
+        // On one line with the bar, the stage would not fit 80 columns.
+        let stage = if self.stage.is_empty() { String::new() } else { format!("{}\n", self.stage) };
         self.sweep.set_prefix(stage);
         self.sweep.set_length(self.sweep.position() + (plan.runs + self.runs_after()) as u64);
         let modelled = (!self.needs_measurement || plan.done > 0).then_some(plan.expected);
@@ -254,18 +255,14 @@ impl Screen {
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
         let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
         let (start, timing) = (format!("[{done}/{all}] {name}"), format!(" ({seconds:.0} s{left})"));
-        // A short run may only have lacked time.
-        let is_excused =
-            record.has_lost_values() && self.whole.as_ref().is_some_and(|whole| whole.is_short(record));
-        let line = if is_excused {
-            format!("{start}: values were still missing at its early end")
-        } else {
-            result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX))
+        let line = match record.storm() {
+            Some(tally) => format!("{start}: stopped after {} messages", tally.messages),
+            None => result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX)),
         };
         let is_on_bar = self.hides_runs();
         match &mut self.ticker {
             Some(ticker) if !record.is_ok() => ticker.keep(&line),
-            None if !((record.is_ok() || is_excused) && is_on_bar) => self.note(&line),
+            None if !(record.is_ok() && is_on_bar) => self.note(&line),
             _ => {}
         }
         // A failed update is not fatal: the final report is written when the sweep ends.

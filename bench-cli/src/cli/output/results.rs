@@ -67,9 +67,6 @@ impl Group {
         let first = self.records.first()?;
         let name = self.name(&first.run);
         match self.purpose {
-            Purpose::Probe if first.has_lost_values() => {
-                Some(format!("{name}, a short run: values were still missing at its end"))
-            }
             _ if correct.is_empty() => None,
             Purpose::Partitions => Some(format!("{name}, with partitions: correct")),
             Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goal))),

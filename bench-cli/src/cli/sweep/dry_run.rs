@@ -3,6 +3,8 @@
 use std::process::ExitCode;
 
 use bench_harness::plural::count;
+use bench_sweep::analysis::plan::{Plan, plan};
+use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
 use bench_sweep::engine::{Backend, Engine};
@@ -13,33 +15,46 @@ use bench_test::parallel::cores;
 use bench_test::{errln, outln};
 
 use super::local::LocalSweep;
-use super::with_restart;
+use super::{SweepArgs, with_restart};
 use crate::cli::output::artifacts;
 use crate::cli::output::progress::{describe_parallelism, rounded};
 
 /// Prints what the sweep would execute, and fails where the sweep would refuse to start.
-pub(super) fn run(sweep: &LocalSweep) -> anyhow::Result<ExitCode> {
+pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCode> {
     let LocalSweep { spec, options, commands, .. } = sweep;
     sweep::validate(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
     let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
-    print_plan(spec, left, options)
+    let question = sweep.question(args)?;
+    if options.shard.is_some() || !question.has_follow_up() {
+        return print_plan(spec, left, None, options);
+    }
+    let plan = plan(&question, &answer::attempts_so_far(options))?;
+    let skips_listed = plan.abridged.is_some() || args.answer_only && question.may_skip_runs();
+    print_plan(spec, if skips_listed { Some(Vec::new()) } else { left }, Some(&plan), options)
 }
 
 /// Prints the command for each run in `left`, the runs that remain to be done. If `left` is `None`, prints
-/// the commands of all runs.
-fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -> anyhow::Result<ExitCode> {
+/// the commands of all runs. A `plan` also counts the runs whose values depend on the results.
+fn print_plan(
+    spec: &SweepSpec,
+    left: Option<Vec<RunSpec>>,
+    plan: Option<&Plan>,
+    options: &Options,
+) -> anyhow::Result<ExitCode> {
     /// The maximum number of runs to list, which keeps the output of a huge sweep readable.
     const MAX_LISTED_RUNS: usize = 1000;
-    if left.as_ref().is_some_and(Vec::is_empty) {
+    let planned = plan.map_or(0, Plan::runs_left);
+    if left.as_ref().is_some_and(Vec::is_empty) && planned == 0 {
         errln!("all runs are done already; nothing was done");
         return Ok(ExitCode::SUCCESS);
     }
-    let (runs, all) = match (left, options.shard) {
+    let (runs, listed) = match (left, options.shard) {
         (Some(left), _) => (left.iter().take(MAX_LISTED_RUNS).cloned().collect(), left.len()),
         (None, None) => (spec.first_runs(MAX_LISTED_RUNS)?, spec.run_count()),
         (None, shard) => spec.runs_of(shard).map(|runs| (runs.clone(), runs.len()))?,
     };
+    let all = planned.max(listed);
     runs.iter().try_for_each(|run| ensure_valid_settings(&run.settings))?;
     let commands = sweep::commands(spec, &runs, options)?;
     let engine = Engine::new(spec.engine, &options.programs)?;
@@ -63,7 +78,7 @@ fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -
     if let Some(sampled) = spec.sampled() {
         errln!("sample: {sampled}");
     }
-    if runs.len() < all {
+    if runs.len() < listed {
         errln!("these are the first {} runs", runs.len());
     }
     // In simulated time, programs differ in speed by a factor of ten.
@@ -74,7 +89,11 @@ fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -
         }
         _ => format!(", would take about {}", rounded(duration)),
     };
-    errln!("{}, {}{time}; nothing was done", count(all, "run"), describe_parallelism(jobs, all));
+    let about = if all > listed { "about " } else { "" };
+    errln!("{about}{}, {}{time}; nothing was done", count(all, "run"), describe_parallelism(jobs, all));
+    if all > listed {
+        errln!("{} of them find and check the answer; their values depend on the results", all - listed);
+    }
     for ((name, command), run) in commands.iter().zip(&runs) {
         match command {
             Some(command) => outln!("{command}"),

@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
-use bench_sweep::analysis::plan::{Abridged, Freedom};
+use bench_sweep::analysis::plan::{Plan, Question};
 use bench_sweep::campaign::answer;
-use bench_sweep::campaign::sweep::{self, End, Ended, Options, folder};
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder, versions};
+use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
+use bench_test::errln;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
 
@@ -17,6 +18,7 @@ use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::{description, no_effect};
 use crate::cli::output::Reports;
+use crate::cli::output::earlier::Earlier;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::live::LiveReport;
 use crate::cli::output::progress::Screen;
@@ -35,6 +37,7 @@ pub(super) struct LocalSweep {
     /// Why the engine was chosen.
     engine_reason: String,
     is_resumed: bool,
+    earlier: Option<Earlier>,
 }
 
 impl LocalSweep {
@@ -49,7 +52,12 @@ impl LocalSweep {
             args.dry_run,
             args.runs.verbosity.quiet,
         )?;
-        let resumed = Resumed::read(&[&directory, &whole], existing)?;
+        let has_versions = existing == Existing::Resume && shard.is_none() && !args.description.has_spec();
+        // A kill may have come between moving the last version aside and beginning the next.
+        let last_version = if has_versions { versions::earlier(&whole).pop() } else { None };
+        let mut resumed =
+            Resumed::read(&[&directory, &whole, last_version.as_ref().unwrap_or(&whole)], existing)?;
+        resumed.versioned = has_versions.then(|| whole.clone());
         let is_resumed = resumed.description.is_some();
         let Request { description, node, engine_reason, rebuild } = args
             .description
@@ -65,11 +73,17 @@ impl LocalSweep {
         }
         let engine = &args.description.engine;
         let engine_reason = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
-        let options = args.runs.options(&directory, existing, engine, node, signals::STOPPING)?;
+        let mut options = args.runs.options(&directory, existing, engine, node, signals::STOPPING)?;
         args.runs.warn_if_in_process(&spec);
         if shard.is_some() && args.formats.given() {
             no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
         }
+        if has_versions {
+            make_way(&spec, &mut options, args.dry_run)?;
+        }
+        let has_predecessor = spec.node != Node::Bundled && shard.is_none();
+        let earlier =
+            if has_predecessor { versions::predecessor(&whole, &spec, args.place.given()) } else { None };
         let commands = Commands::new(std::env::args_os(), &whole);
         Ok(LocalSweep {
             spec,
@@ -78,12 +92,24 @@ impl LocalSweep {
             whole,
             engine_reason,
             is_resumed,
+            earlier: earlier.and_then(|folder| Earlier::read(&folder)),
         })
     }
 
     /// Prints the engine and the sample, and returns the screen for the sweep's progress.
     pub fn announce(&self, args: &SweepArgs) -> Screen {
         let screen = Screen::new(args.runs.detail());
+        match &self.spec.node {
+            Node::Bundled => screen.note("node: the bundled one; for yours, add --source ."),
+            // A source has said so before its first build.
+            Node::Program(_) if self.spec.has_source() => {}
+            Node::Program(program) => screen.note(&format!("node: {}", program.display())),
+        }
+        if let Some(earlier) = &self.earlier
+            && !args.runs.verbosity.quiet
+        {
+            earlier.announce();
+        }
         screen.note(&format!("engine: {} ({})", self.spec.engine, self.engine_reason));
         if self.options.shard.is_none() && folder::engine_in(&self.options.directory).is_none() {
             args.description
@@ -106,24 +132,31 @@ impl LocalSweep {
         }
     }
 
-    /// Makes the runs. Also returns why listed ones were left out, if some were.
-    pub fn execute(
-        &self,
-        args: &SweepArgs,
-        screen: &mut Screen,
-    ) -> anyhow::Result<(Ended, Option<Abridged>)> {
+    pub fn question(&self, args: &SweepArgs) -> anyhow::Result<Question> {
+        let LocalSweep { spec, options, .. } = self;
+        let mut freedom = args.description.freedom(spec, &options.kept_node, &args.settings, self.is_resumed);
+        freedom.skips_rest = args.answer_only;
+        freedom.of_runs &= !args.fail_if.given();
+        let mut question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
+        if let Some(earlier) = &self.earlier
+            && !versions::has_rows(&options.directory)
+        {
+            question.earlier_answer_ms =
+                question.earlier_answer_ms.or_else(|| earlier.answer_ms(&question.limits));
+        }
+        Ok(question)
+    }
+
+    /// Makes the runs. Also returns the last plan.
+    pub fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, Plan)> {
         let LocalSweep { spec, options, .. } = self;
         if options.shard.is_some() {
             let sweep = sweep::run(spec, options, screen)?;
             let end = if sweep.stopped { End::Interrupted } else { End::Finished };
-            return Ok((Ended { sweep, end }, None));
+            return Ok((Ended { sweep, end }, Plan::default()));
         }
         sweep::validate(spec, options)?;
-        let freedom = Freedom {
-            skips_rest: args.answer_only,
-            ..args.description.freedom(spec, &options.kept_node, &args.settings, self.is_resumed)
-        };
-        let question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
+        let question = self.question(args)?;
         if args.answer_only && !question.may_skip_runs() {
             no_effect::warn(
                 "--answer-only",
@@ -151,8 +184,33 @@ impl LocalSweep {
             ));
         } else if self.options.stop.current() != Stop::Now && !sweep.records.is_empty() {
             let limits = if let End::Futile(_) = end { &LimitArgs::none() } else { &args.limits };
-            Reports { limits, ..args.reports(directory) }.publish_with_size(sweep, Some(&self.options))?;
+            Reports { limits, ..args.reports(directory) }.publish_with_size(
+                sweep,
+                Some(&self.options),
+                self.earlier.as_ref(),
+            )?;
         }
         Ok(())
     }
+}
+
+/// Moves the sweep of other code aside, and brings back an unfinished one of the node as it is now.
+fn make_way(spec: &SweepSpec, options: &mut Options, is_dry_run: bool) -> anyhow::Result<()> {
+    for rename in versions::renames(spec, options)? {
+        let is_return = rename.to == options.directory;
+        if is_dry_run {
+            errln!("{} would move to {}", rename.from.display(), rename.to.display());
+            options.existing = Existing::Replace;
+            continue;
+        }
+        // An edit that does not compile is no version.
+        options.kept_node.source().map_or(Ok(()), |source| source.build(&[]))?;
+        rename.execute()?;
+        if is_return {
+            errln!("the node is again that of {}, which resumes", rename.from.display());
+        } else {
+            errln!("the node has changed; its earlier sweep is now {}", rename.to.display());
+        }
+    }
+    Ok(())
 }

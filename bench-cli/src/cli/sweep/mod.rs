@@ -12,6 +12,7 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count, were};
+use bench_report::sentences::storm;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
@@ -20,11 +21,14 @@ use bench_sweep::campaign::sweep::{
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
 use bench_test::options::engine::ClockKind;
+use bench_test::output::wrap::wrapped;
+use bench_test::runner::budget::Ending;
 use bench_test::{errln, outln};
 use clap::Args;
 
@@ -76,12 +80,12 @@ Pareto front: the configurations that no other beats in messages and latency bey
 effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
 A run that fails is recorded with its reason, and the sweep continues. The same command resumes a stopped sweep. More \
-runs or other values extend it. If the program that --bin names was modified since the first run, bench-cli \
-refuses to resume. It does not notice changes to files that the program starts. --force starts over.
+runs or other values extend it. If the node has changed, the earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one \
+says what has changed. With --bin, changes to files that the program starts go unnoticed. --force starts over.
 
 Exit status: 0 if every run in sweep.csv passed; 1 if such a run or the source as written failed, or nothing could be \
 measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided, a failed run \
-passed when tried alone, or a run was killed undecided; 130 if it was interrupted."
+passed when tried alone, or a run was stopped before it could be checked; 130 if it was interrupted."
 )]
 pub struct SweepArgs {
     #[command(flatten)]
@@ -113,7 +117,8 @@ pub struct SweepArgs {
     answer_only: bool,
     /// Print what would run, and run nothing
     ///
-    /// These are the commands of all runs that are not done yet, and how long they would take if that is known.
+    /// It prints the commands of the listed runs that are not done yet, counts those of a search, and says how long all
+    /// would take if that is known.
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
@@ -138,7 +143,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let sweep = LocalSweep::new(args)?;
     if args.dry_run {
-        return dry_run::run(&sweep);
+        return dry_run::run(&sweep, args);
     }
     let LocalSweep { spec, options, commands, .. } = &sweep;
     let directory = &options.directory;
@@ -148,10 +153,12 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    let (ended, abridged) =
-        measure(spec, options, &mut screen, commands, |screen| sweep.execute(args, screen))?;
+    let (ended, plan) = measure(spec, options, &mut screen, commands, |screen| sweep.execute(args, screen))?;
     sweep.report(args, &ended, &screen)?;
-    if abridged == Some(Abridged::Fails) {
+    if plan.abridged == Some(Abridged::Storm) && ended.sweep.records.is_empty() {
+        return report_storm(&ended.sweep, args, directory);
+    }
+    if plan.abridged == Some(Abridged::Fails) {
         let resume = invocation::resume_with("--skip-preflight", directory);
         screen.note(&format!(
             "stopped, since the node fails as it is written; to measure all runs anyway:\n  {resume}"
@@ -159,7 +166,15 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let resume = match ended.end {
         End::Finished => None,
-        End::Interrupted if ended.sweep.records.len() >= ended.sweep.planned || abridged.is_some() => {
+        End::Interrupted if plan.has_follow_up && plan.runs_left() > 0 => {
+            errln!(
+                "interrupted, with about {} left; to resume:\n  {}",
+                count(plan.runs_left(), "run"),
+                commands.resume
+            );
+            return Ok(ExitCode::from(INTERRUPTED));
+        }
+        End::Interrupted if ended.sweep.records.len() >= ended.sweep.planned || plan.has_follow_up => {
             errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
             return Ok(ExitCode::from(INTERRUPTED));
         }
@@ -178,6 +193,20 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         }
     };
     Ok(exit_status(args, ended.sweep, directory, resume))
+}
+
+/// Prints the verdict of a sweep that a storm has ended before its first row, and returns the exit status.
+fn report_storm(sweep: &SweepResult, args: &SweepArgs, directory: &Path) -> anyhow::Result<ExitCode> {
+    let runs = SweepRuns::read_folder(directory, Some(&sweep.spec), &[]);
+    if let Some(verdict) =
+        args.limits.for_spec(&sweep.spec)?.last().and_then(|limits| storm::verdict(&runs, limits))
+    {
+        outln!("{}", wrapped(&verdict, super::output::prose_width()).trim_end());
+    }
+    // A whole run would have failed in the same storm. After a budget, nobody knows.
+    let would_fail =
+        runs.storm().and_then(RunRecord::storm).is_some_and(|tally| tally.ending == Ending::Storm);
+    Ok(if would_fail { ExitCode::FAILURE } else { ExitCode::from(gate::UNDECIDED) })
 }
 
 /// Formats progress as the start of a sentence: `1 of 3 runs is`.
@@ -245,10 +274,14 @@ pub(super) fn measure<T>(
     })
 }
 
-/// Appends the restart command to a [`CannotResume`] error. The library's message only names `--force`, which
+/// Appends the restart command to a [`CannotResume`] error. The library's message only names flags, which
 /// does not help if `make` hides the command line.
 fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
-    if error.is::<CannotResume>() { anyhow!("{error:#}:\n  {}", commands.restart) } else { error }
+    if error.is::<CannotResume>() {
+        anyhow!("{error:#}\nTo keep it, and start in a new folder:\n  {}", commands.restart)
+    } else {
+        error
+    }
 }
 
 /// Reads a sweep from its folder or CSV, and prints its warnings.

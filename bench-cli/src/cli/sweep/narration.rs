@@ -7,13 +7,14 @@ use bench_sweep::analysis::conclusions::{Candidate, Decision};
 use bench_sweep::analysis::plan::{Plan, Question};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
-use bench_sweep::campaign::answer::Narrator;
+use bench_sweep::campaign::answer::{Narrator, patch_file};
 use bench_sweep::campaign::sweep::{Event, Observer};
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 
-use crate::cli::output::answer;
 use crate::cli::output::progress::Screen;
 use crate::cli::output::results::Results;
+use crate::cli::output::{answer, artifacts};
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
@@ -22,11 +23,19 @@ pub(super) struct Narration<'a> {
     results: Results,
     /// The title of each decision that has been announced, with its answer.
     announced: Vec<(String, RunSpec)>,
+    has_offered_to_stop: bool,
 }
 
 impl<'a> Narration<'a> {
     pub fn new(screen: &'a mut Screen, question: &'a Question, directory: &'a Path) -> Narration<'a> {
-        Narration { screen, question, directory, results: Results::default(), announced: Vec::new() }
+        Narration {
+            screen,
+            question,
+            directory,
+            results: Results::default(),
+            announced: Vec::new(),
+            has_offered_to_stop: false,
+        }
     }
 
     /// Returns the limits beside which results are shown: the last, as for `best.patch`.
@@ -34,11 +43,20 @@ impl<'a> Narration<'a> {
         self.question.limits.last().map(|limits| limits.goal()).unwrap_or_default()
     }
 
+    /// Returns whether `record` rules out its value for the node itself, within all limits.
+    fn refutes_its_value(&self, record: &RunRecord) -> bool {
+        let Question { spec, limits, can_search, .. } = self.question;
+        *can_search
+            && (record.has_failed()
+                || !record.is_late() && limits.iter().all(|limits| limits.are_exceeded_by(record)))
+            && spec.first_run().is_ok_and(|listed| record.run.is_on_line_of(&listed))
+    }
+
     /// Withdraws each announced answer that no longer stands, and announces those that are new.
     fn update_answers(&mut self, plan: &Plan, attempts: &SweepRuns) -> anyhow::Result<()> {
         let conclusions = conclude(attempts, View::new(&self.question.limits));
-        let confirmed = confirmed_answers(&conclusions);
-        let is_announced = confirmed == self.announced;
+        let confirmed: Vec<_> = decisions(&conclusions).filter_map(confirmed_answer).collect();
+
         for (title, run) in self.announced.extract_if(.., |answer| !confirmed.contains(answer)) {
             let value = sentences::answer::values(&run);
             self.screen.note(&format!(
@@ -47,14 +65,32 @@ impl<'a> Narration<'a> {
             ));
             answer::remove_patches(&conclusions, self.directory)?;
         }
-        if plan.is_answered && plan.wave.is_some() && !is_announced && !confirmed.is_empty() {
-            answer::write_patches(&conclusions, self.directory)?;
-            let lines = sentences::answer::so_far(&conclusions);
-            self.screen.note(answer::text(&lines, &conclusions, self.directory).trim_end());
+        if plan.wave.is_none() || confirmed.is_empty() {
+            return Ok(());
+        }
+        answer::write_patches(&conclusions, self.directory)?;
+        for design in [&conclusions].into_iter().chain(conclusions.with_batcher()) {
+            for (_, decision) in design.decisions() {
+                let Some(answer) =
+                    confirmed_answer(decision).filter(|answer| !self.announced.contains(answer))
+                else {
+                    continue;
+                };
+                let lines = sentences::answer::lines(decision, design);
+                self.screen.note(answer::text(&lines, &conclusions, self.directory).trim_end());
+                self.announced.push(answer);
+                if !plan.is_answered {
+                    self.screen.note("The search goes on. Ctrl-C keeps this answer.");
+                }
+            }
+        }
+        if plan.is_answered
+            && !self.question.freedom.skips_rest
+            && !std::mem::replace(&mut self.has_offered_to_stop, true)
+        {
             self.screen.note(
                 "The other runs are for the plots. Ctrl-C keeps this answer, and --answer-only skips them.",
             );
-            self.announced = confirmed;
         }
         Ok(())
     }
@@ -65,15 +101,9 @@ fn decisions<'c, 'a>(conclusions: &'c Conclusions<'a>) -> impl Iterator<Item = &
     designs.flat_map(Conclusions::decisions).map(|(_, decision)| decision)
 }
 
-fn confirmed_answers(conclusions: &Conclusions<'_>) -> Vec<(String, RunSpec)> {
-    let mut answers = Vec::new();
-    for decision in decisions(conclusions) {
-        let fresh = decision.recommendation().and_then(|answer| answer.confirmation?.runs.first());
-        answers.extend(fresh.map(|record| {
-            (decision.title().to_owned(), RunSpec { repetition: 1, seed: None, ..record.run.clone() })
-        }));
-    }
-    answers
+fn confirmed_answer(decision: &Decision<'_>) -> Option<(String, RunSpec)> {
+    let fresh = decision.recommendation()?.confirmation?.runs.first()?;
+    Some((decision.title().to_owned(), RunSpec { repetition: 1, seed: None, ..fresh.run.clone() }))
 }
 
 fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> String {
@@ -91,6 +121,11 @@ fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> S
 
 impl Observer for Narration<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        if let Event::Completed(_, record) = event
+            && self.refutes_its_value(record)
+        {
+            artifacts::withdraw(self.directory, &patch_file(self.directory, &record.run))?;
+        }
         let lines = match &event {
             Event::Completed(_, record) => Vec::from_iter(self.results.add(record, &self.goal())),
             Event::Ended => self.results.finish(&self.goal()),

@@ -15,7 +15,7 @@ use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder};
 use bench_sweep::campaign::{merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
-use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE};
+use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_test::options::usage::random_seed;
 use bench_test::{errln, out, outln};
@@ -194,7 +194,7 @@ fn scripts(args: &SweepArgs, options: &Options, shards: u32) -> anyhow::Result<S
 /// Removes an earlier sweep.
 fn remove(directory: &Path) -> anyhow::Result<()> {
     artifacts::remove(directory)?;
-    let own = [CSV_FILE, LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, ORIGIN_FILE, SPEC_FILE]
+    let own = [CSV_FILE, LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE, ORIGIN_FILE, SPEC_FILE]
         .map(|name| directory.join(name));
     let own = own.into_iter().chain(SlurmPaths(directory).of_slurm()).chain([directory.join(SHARDS_FOLDER)]);
     for path in own.filter(|path| path.exists()) {

@@ -80,7 +80,7 @@ impl Cluster {
         let History { runs, failed } = &*self.history.borrow();
         let Some(failed) = failed else { return false };
         let mut later = runs.iter().skip_while(|run| run.directory != failed.directory).skip(1);
-        later.any(|run| Configuration::of(&run.run) == Configuration::of(&failed.run))
+        later.any(|run| has_same_fate(&failed.run, &run.run))
     }
 
     /// Answers the runs of `command`. Their indices continue those of the command before.
@@ -110,10 +110,16 @@ impl History {
     fn loses(&self, mishap: Mishap, index: usize, run: &RunSpec) -> bool {
         match (mishap, &self.failed) {
             (Mishap::LosesOnce(first) | Mishap::LosesAgain(first), None) => index == first,
-            (Mishap::LosesAgain(_), Some(failed)) => Configuration::of(&failed.run) == Configuration::of(run),
+            (Mishap::LosesAgain(_), Some(failed)) => has_same_fate(&failed.run, run),
             _ => false,
         }
     }
+}
+
+/// A design that loses values in partitions does so at any timeout.
+fn has_same_fate(failed: &RunSpec, run: &RunSpec) -> bool {
+    Configuration::of(failed) == Configuration::of(run)
+        || Configuration::of(failed).has_partitions && failed.is_on_line_of(run)
 }
 
 /// Returns a correct run. Each hop takes 50 ms on the network, and half a timeout in a node.

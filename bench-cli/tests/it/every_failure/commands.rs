@@ -12,7 +12,7 @@ use bench_sweep::campaign::{answer, confirm, tune};
 use bench_sweep::spec::description::{Build, SourceTable};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_sweep::spec::{Limits, RunSpec, SweepSpec};
-use bench_sweep::supervise::stop::StopSignal;
+
 use bench_test::options::engine::EngineKind;
 use bench_test::options::value_list::ValueList;
 use bench_test::source::{Profile, Purpose, Recipe, Source};
@@ -33,14 +33,21 @@ pub enum Command {
 
 /// A node's source, and the sweep that `--source . --challenge 3e` makes of it, with two runs for each listed value.
 pub struct Project {
-    _folder: TempDir,
-    spec: SweepSpec,
+    folder: TempDir,
+    pub spec: SweepSpec,
     node: KeptNode,
     pub has_timer: bool,
 }
 
 impl Project {
     pub fn new(has_timer: bool) -> Project {
+        let file = SpecFile { limits: LIMITS.to_vec(), ..SpecFile::default() };
+        Project::with(file, has_timer.then_some(&DEFAULT_BATCH_TIMEOUTS.replace("150", "120,150")), 1)
+    }
+
+    /// Takes the settings and limits of `file`. With `timeouts`, the source has a timer of 120 ms.
+    pub fn with(mut file: SpecFile, timeouts: Option<&str>, seed: u64) -> Project {
+        let has_timer = timeouts.is_some();
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join(".git")).unwrap();
         let path = folder.path().join("node.py");
@@ -48,26 +55,40 @@ impl Project {
         let recipe = Recipe { path: &path, command: None, bin: None };
         let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
         let mut table = SourceTable::default();
-        let timeouts = if has_timer {
+        let timeouts = if let Some(timeouts) = timeouts {
             source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
-            DEFAULT_BATCH_TIMEOUTS.replace("150", "120,150")
+            timeouts.to_owned()
         } else {
             table.batcher_timeouts = Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()));
             "none".to_owned()
         };
-        let mut file = SpecFile { repetitions: Some(2), limits: LIMITS.to_vec(), ..SpecFile::default() };
+        file.repetitions = Some(2);
         file.parameters.insert("batch_timeout".to_owned(), ValueList(timeouts));
         file.node.bin = Some(path.clone());
         file.node.env.push(recipe.variable(&source.varied()));
-        let spec = file.resolve(EngineKind::Simulated, 1).unwrap();
+        let spec = file.resolve(EngineKind::Simulated, seed).unwrap();
         table.vary = source.anchors(&spec.first_run().unwrap().values());
         let node = KeptNode::new(Build { source: Some(table), ..Build::default() }, Some(source));
-        Project { _folder: folder, spec, node, has_timer }
+        Project { folder, spec, node, has_timer }
+    }
+
+    /// Replaces the code below the timer.
+    pub fn edit(&mut self, code: &str) {
+        let path = self.folder.path().join("node.py");
+        program(&path, &format!("#!/usr/bin/env python3\nFLUSH_MS = 120\n{code}"));
+        let recipe = Recipe { path: &path, command: None, bin: None };
+        let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
+        source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
+        let table = SourceTable {
+            vary: source.anchors(&self.spec.first_run().unwrap().values()),
+            ..SourceTable::default()
+        };
+        self.node = KeptNode::new(Build { source: Some(table), ..Build::default() }, Some(source));
     }
 
     pub fn run(&self, command: Command, folder: &Path, existing: Existing, cluster: &Cluster) {
         cluster.serve(|stop| {
-            let options = Options { existing, ..self.options(folder, stop) };
+            let options = Options { existing, stop, ..self.options(folder) };
             match command {
                 Command::Sweep => self.sweep(&options),
                 Command::Tune => self.tune(None, &options),
@@ -78,19 +99,13 @@ impl Project {
 
     /// Runs `tune --spec`, which starts from the runs of `given`.
     pub fn tune_from(&self, given: &StoredSweep, folder: &Path, cluster: &Cluster) {
-        cluster.serve(|stop| self.tune(Some(given), &self.options(folder, stop)));
+        cluster.serve(|stop| self.tune(Some(given), &Options { stop, ..self.options(folder) }));
     }
 
-    fn options(&self, folder: &Path, stop: StopSignal) -> Options {
+    pub fn options(&self, folder: &Path) -> Options {
         let mut options = Options::new(folder).unwrap();
         options.programs.bench_cli = called().into();
-        Options {
-            jobs: NonZeroUsize::new(1),
-            preflight: false,
-            kept_node: self.node.clone(),
-            stop,
-            ..options
-        }
+        Options { jobs: NonZeroUsize::new(1), preflight: false, kept_node: self.node.clone(), ..options }
     }
 
     fn sweep(&self, options: &Options) {
@@ -114,7 +129,7 @@ impl Project {
 }
 
 /// Fails the test on an error that a sweep only warns of.
-struct Strict;
+pub struct Strict;
 
 impl Observer for Strict {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {

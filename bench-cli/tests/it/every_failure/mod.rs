@@ -4,8 +4,9 @@
 //! covered without an edit. To see the faults of a failing test, read its message: it has a line for each.
 
 mod cluster;
-mod commands;
+pub mod commands;
 mod readers;
+mod versions;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -35,6 +36,8 @@ struct Case {
     _folders: [TempDir; 2],
     /// The folders of runs for whose failure each file has been hidden.
     hidden_for: BTreeSet<PathBuf>,
+    /// Whether the current mishap is [`Mishap::LosesAgain`].
+    loses_again: bool,
     faults: Vec<String>,
 }
 
@@ -54,6 +57,7 @@ impl Case {
             rival: Folder::read(rival.path()).unwrap(),
             _folders: [baseline, rival],
             hidden_for: BTreeSet::new(),
+            loses_again: false,
             faults: Vec::new(),
             project,
             command,
@@ -90,6 +94,7 @@ impl Case {
     }
 
     fn let_run_fail(&mut self, mishap: Mishap) -> Cluster {
+        self.loses_again = matches!(mishap, Mishap::LosesAgain(_));
         let (folder, cluster) = self.execute(mishap);
         let path = folder.path();
         let run = cluster.history.borrow().failed.clone().unwrap();
@@ -107,6 +112,11 @@ impl Case {
             }
         }
         cluster
+    }
+
+    /// Returns whether the source fails with partitions as it is written. Otherwise only a patch does.
+    fn is_design_unfit(&self, failed: Configuration) -> bool {
+        failed.has_partitions && !failed.has_batcher && (self.loses_again || self.command == Command::Tune)
     }
 
     fn healthy(&self) -> Cluster {
@@ -134,9 +144,11 @@ impl Case {
         }
         let (comparison, winner) = folder.beside(&self.rival);
         self.expect(names_failure(&comparison.text), situation, "plot a b lacks the failure or its log");
-        let is_design_unfit = failed.has_partitions && !failed.has_batcher;
+        let is_design_unfit = self.is_design_unfit(failed);
+        let unpartitioned = Configuration { has_partitions: false, ..failed };
+        self.expect(!terminal.starred().contains(&unpartitioned), situation, "the table stars what failed");
         self.expect(
-            winner.is_none_or(|winner| winner != failed && !is_design_unfit),
+            winner.is_none_or(|winner| winner != unpartitioned && !is_design_unfit),
             situation,
             "it is ranked first",
         );
@@ -150,7 +162,7 @@ impl Case {
 
     fn ask_gates(&mut self, folder: &Folder, failed: Configuration, situation: &str) {
         for (index, (name, gate)) in folder.gates(&self.baseline).into_iter().enumerate() {
-            let is_new_loss = name == "--fail-on-regression" && failed.has_partitions && !failed.has_batcher;
+            let is_new_loss = name == "--fail-on-regression" && self.is_design_unfit(failed);
             let may_pass = !folder.lists(failed) && !is_new_loss;
             self.expect(may_pass || !matches!(gate, Gate::Pass(_)), situation, &format!("{name} passes"));
             let is_named = self.fails_anyway[index] || names_failure(&format!("{gate:?}"));

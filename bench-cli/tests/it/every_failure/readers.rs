@@ -157,6 +157,12 @@ impl Reading {
         passed
     }
 
+    /// Lists the configurations whose rows have a star.
+    pub fn starred(&self) -> BTreeSet<Configuration> {
+        let rows = self.text.lines().filter(|line| line.trim_end().ends_with('★'));
+        Reading { reader: self.reader, text: rows.collect::<Vec<_>>().join("\n") }.passed()
+    }
+
     /// Iterates over the numbers that follow `words`, each with the text after it.
     fn timeouts_after(&self, words: &'static str) -> impl Iterator<Item = (Option<u64>, &str)> {
         self.text.split(words).skip(1).filter_map(|rest| {

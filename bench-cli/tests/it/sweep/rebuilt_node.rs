@@ -64,9 +64,14 @@ fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
     assert_eq!(runs(&place), [(50, false, 1)]);
     let later = SystemTime::now() + Duration::from_secs(3600);
     fs::File::options().write(true).open(place.path("node")).unwrap().set_modified(later).unwrap();
-    let refused = sweep(&place, "false", &[]);
-    assert!(stderr(&refused).contains("runs of two builds are not one sweep"), "{}", stderr(&refused));
+    let edited = stderr(&sweep(&place, "false", &[]));
+    assert!(edited.contains("its earlier sweep is now out.v1"), "{edited}");
     copy_program(&place.path("first"), &place.path("node"));
-    assert!(sweep(&place, "false", &[]).status.success());
+    let undone = sweep(&place, "false", &[]);
+    assert!(
+        undone.status.success() && stderr(&undone).contains("again that of out.v1"),
+        "{}",
+        stderr(&undone)
+    );
     assert_eq!(runs(&place), [(50, false, 1), (100, false, 1), (200, false, 1)]);
 }

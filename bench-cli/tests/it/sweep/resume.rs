@@ -108,25 +108,23 @@ fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
     assert_eq!(sweep(&[]).env("FAKE_200", "crash").status().unwrap().code(), Some(1));
     let before = fs::read(place.path("out/sweep.csv")).unwrap();
     built(b"other");
-    for more in [&[][..], &["--retry-failed"]] {
+    for more in [&["--spec", "out"][..], &["--spec", "out", "--retry-failed"]] {
         let refused = sweep(more).output().unwrap();
         let said = stderr(&refused);
         assert_eq!(refused.status.code(), Some(1), "{said}");
         assert!(said.contains("node was modified at") && said.contains("--force to start over"), "{said}");
         // The error ends with the command that starts over.
         let restart = said.trim_end().lines().last().unwrap().trim_start();
-        assert!(
-            restart.starts_with(&format!("{} sweep --out out --bin ./node ", common::called())),
-            "{said}"
-        );
-        assert!(restart.ends_with(" --force") && !restart.contains("--retry-failed"), "{said}");
+        assert!(restart.starts_with(&format!("{} sweep --bin ./node ", common::called())), "{said}");
+        assert!(restart.ends_with(" --out out-2") && !restart.contains("--retry-failed"), "{said}");
     }
     assert_eq!(fs::read(place.path("out/sweep.csv")).unwrap(), before);
     built(b"");
     let same = sweep(&[]).output().unwrap();
     assert!(stderr(&same).contains("all 2 runs are done already"), "{}", stderr(&same));
     built(b"other");
-    assert!(sweep(&["--force"]).status().unwrap().success());
+    assert!(sweep(&[]).status().unwrap().success());
+    assert_eq!(fs::read(place.path("out.v1/sweep.csv")).unwrap(), before);
     assert!(place.records().iter().all(RunRecord::is_ok));
 }
 

@@ -435,3 +435,28 @@ fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
     let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
     assert!(!resumed.contains("[1/") && !resumed.contains("unfinished"), "{resumed}");
 }
+
+/// `sweeps/probes` was written by f8b020d3, which starred a value that loses values with partitions.
+#[cfg(simulated)]
+#[test]
+fn a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
+    use crate::source::says;
+    let place = sweep_of("probes");
+    let shown = says(&place, "plot out -o fit.svg", 0, "n0 last sent");
+    assert!(
+        shown.contains("1750") && !shown.contains("passed ★") && !shown.contains("unfinished"),
+        "{shown}"
+    );
+    if !has(Tool::Go) {
+        return;
+    }
+    let code = fs::read_to_string(fixtures().join("nodes/source/flood.go")).unwrap();
+    fs::write(place.path("main.go"), code.replace("resends = true", "resends = false")).unwrap();
+    let sweep = "sweep . --challenge 3e --node-count 2 --rate 40 --time-limit 12 --recovery 4 --answer-only --out out";
+    let rows = place.records();
+    says(&place, sweep, 0, "with partitions it loses values");
+    assert_eq!(place.records(), rows);
+    fs::write(place.path("main.go"), code).unwrap();
+    says(&place, sweep, 0, "since the last version: ");
+    assert_eq!(crate::common::records(&place.path("out.v1")), rows);
+}

@@ -166,7 +166,7 @@ fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
     assert!(said.contains("note  clock: this node runs in real time, since node n1 "), "{said}");
     let swept =
         run(&place, "sweep -w echo --bin node.py --node-count 2 --time-limit 1s --batch-timeout 1 --runs 1");
-    assert!(stderr(&swept).starts_with("engine: embedded ("), "{}", stderr(&swept));
+    assert!(stderr(&swept).starts_with("node: node.py\nengine: embedded ("), "{}", stderr(&swept));
 }
 
 #[test]

@@ -1,10 +1,9 @@
-//! Nodes that send too much: storms are named early, and a sweep can cut a run short.
+//! Nodes that send too much: storms are named early, and a sweep can end a short run.
 
 use std::fs;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_test::judge::{Findings, Policy, judge};
 use bench_test::process::orphans;
 use bench_test::runner::budget;
 
@@ -71,7 +70,7 @@ fn correct_nodes_that_repeat_messages_are_no_storm() {
 }
 
 #[test]
-fn only_a_sweeps_run_stops_at_its_budget_and_is_still_checked() {
+fn only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
     if !has(Tool::Python) {
         return;
     }
@@ -86,16 +85,9 @@ fn only_a_sweeps_run_stops_at_its_budget_and_is_still_checked() {
     assert!(run(test()).0 && history() == whole);
 
     let (has_passed, said) = run(marked(test(), &place));
-    assert!(has_passed && history().len() < whole.len() / 2 && history().contains(":final? true"), "{said}");
-    let findings = Findings::read(&place.path("store/latest")).unwrap();
-    let validity = Some(bench_harness::checker::Validity::Valid);
-    let judgement =
-        judge(&bench_test::judge::Evidence { findings, validity, ..Default::default() }, Policy::SWEEP);
-    let warnings: Vec<&str> = judgement.reservations().map(|finding| finding.sentence.as_str()).collect();
-    assert_eq!((warnings.len(), judgement.findings().len()), (1, 1), "{said}");
-    assert!(
-        warnings[0].starts_with("it was cut short after ") && warnings[0].contains(" of 4 s, since its 20")
-    );
+    let tally = budget::Tally::read(place.0.path()).unwrap();
+    assert!(!has_passed && !place.path("store/latest/results.edn").exists(), "{said}");
+    assert!(tally.ending == budget::Ending::OverBudget && (200..220).contains(&tally.messages), "{tally:?}");
 
     fs::write(place.path(budget::FILE), "1000000\n").unwrap();
     assert!(run(marked(test(), &place)).0 && history() == whole);

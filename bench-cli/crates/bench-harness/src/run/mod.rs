@@ -197,15 +197,6 @@ impl<P: Payload> Run<P> {
         self.generator.limit_operations(max);
     }
 
-    /// Ends the main phase early: clients invoke no more operations. The recovery and the final operations still follow.
-    #[doc(hidden)]
-    pub fn cut_short(&mut self, now: Time) {
-        // Nodes may have run one latency ahead, so no fault may end and no final read may begin before that.
-        self.generator.cut_short(now + self.settings.latency.mean);
-        self.forecast.clear();
-        self.advance(now);
-    }
-
     pub fn phase(&self) -> &RunPhase {
         &self.phase
     }

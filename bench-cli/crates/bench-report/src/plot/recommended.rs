@@ -32,6 +32,9 @@ impl Recommended {
         let mut all: Vec<Recommended> = Vec::new();
         for (_, decision) in conclusions.decisions() {
             let Some(best) = decision.recommendation().map(|one| &one.best) else { continue };
+            if best.has_unfit_design {
+                continue;
+            }
             for (one, is_unclear) in
                 [(best, false)].into_iter().chain(decision.contender().map(|one| (one, true)))
             {

@@ -8,9 +8,9 @@ use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::shell;
 
-use super::no_answer::{no_answer, obstacle};
+use super::no_answer::{no_answer, obstacle, timeouts_tried};
 use super::unfinished;
-use super::{cause, forecast};
+use super::{cause, forecast, storm};
 use bench_sweep::analysis::conclusions::{Objection, Rejection};
 use bench_sweep::analysis::passing::Judgement;
 use bench_sweep::analysis::plan::Abridged;
@@ -58,30 +58,36 @@ pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[Str
     let runs = conclusions.runs();
     let command =
         if runs.tuned.is_some() || runs.gaps.search == Some(Searcher::Tune) { "tune" } else { "sweep" };
+    let mut flags = flags.to_vec();
+    if runs.freedom.is_some_and(|freedom| freedom.skips_rest) {
+        flags.push("--answer-only".to_owned());
+    }
     let folder = shell::path(folder);
-    format!("{PROGRAM} {command} --spec {folder} --out {folder} {}", shell::join(flags)).trim_end().to_owned()
+    format!("{PROGRAM} {command} --spec {folder} --out {folder} {}", shell::join(&flags))
+        .trim_end()
+        .to_owned()
 }
 
 /// Returns the answer for each set of limits and each scenario. If there are too many, those that name no
 /// configuration are kept first.
 pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
-    let mut lines = decided(conclusions);
-    lines.extend(outlook_lines(conclusions));
+    // The last lines are the next step, and a measured tree is only an outlook.
+    let mut lines = match conclusions.on_tree() {
+        Some(_) => {
+            [forecast::on_tree(conclusions), decided(conclusions), forecast::way_on(conclusions)].concat()
+        }
+        None => [decided(conclusions), outlook_lines(conclusions)].concat(),
+    };
     lines.extend(unfinished::lines(conclusions));
     lines.extend(disclaimers(conclusions).map(Line::Prose));
     lines
 }
 
-/// Returns the recommendations of a sweep that goes on to measure its lines.
+/// Like [`all`], for a sweep that was interrupted and names its own command to resume.
 pub fn so_far(conclusions: &Conclusions<'_>) -> Vec<Line> {
-    let mut answers = Vec::new();
-    for design in [conclusions].into_iter().chain(conclusions.with_batcher()) {
-        let decisions = design.decisions().map(|(_, decision)| decision);
-        answers.extend(
-            decisions.filter(|decision| is_confirmed(decision)).flat_map(|decision| lines(decision, design)),
-        );
-    }
-    answers
+    let mut lines = [decided(conclusions), outlook_lines(conclusions)].concat();
+    lines.extend(unfinished::sentence("This answer", conclusions).map(Line::Prose));
+    lines
 }
 
 /// Returns what follows the verdicts on the node itself: the forecasts, or how to get them.
@@ -101,7 +107,9 @@ fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let omitted = decisions.len().saturating_sub(MAX_DECISIONS);
     decisions.sort_by_key(|(_, decision)| (!is_confirmed(decision), decision.is_met()));
     decisions.truncate(MAX_DECISIONS);
-    decisions.sort_by_key(|(index, _)| *index);
+    // A source that no timeout can save needs an edit, which comes last.
+    let has_source = conclusions.runs().patch_base.is_some();
+    decisions.sort_by_key(|(index, decision)| (has_source && decision.remedy().is_some(), *index));
     let mut answers: Vec<Line> =
         decisions.iter().flat_map(|(_, decision)| lines(decision, conclusions)).collect();
     if omitted > 0 {
@@ -127,7 +135,22 @@ fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = Str
 
 /// Returns the answer to one decision: the configuration, its evidence and its patch, and what speaks against it.
 pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line> {
+    if let Some(verdict) = storm::verdict(conclusions.runs(), decision.limits()) {
+        return vec![Line::Prose(verdict)];
+    }
     let title = decision.title();
+    let Some(unfitness) = decision.unfitness() else { return on_limits(decision, conclusions, title) };
+    let mut earlier =
+        conclusions.decisions().map(|(_, other)| other).take_while(|other| !std::ptr::eq(*other, decision));
+    let is_told = earlier
+        .any(|other| other.unfitness().is_some_and(|told| std::ptr::eq(told.record, unfitness.record)));
+    let mut lines = if is_told { Vec::new() } else { failure_with_partitions(unfitness, title) };
+    lines.extend(on_limits(decision, conclusions, &format!("{title}, once that is mended")));
+    lines
+}
+
+/// Says how the node stands to the limits, in a sentence that begins with `title`.
+fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str) -> Vec<Line> {
     let Some(recommended) = decision.recommendation() else {
         let has_batcher = decision.candidates().iter().any(|candidate| candidate.run().has_batcher());
         let why = match decision.as_it_is() {
@@ -137,12 +160,18 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
                 (Some(Abridged::Fails), Some(node)) => forecast::as_it_is(decision, node),
                 (Some(Abridged::NoBatchTimeout), Some(node)) => forecast::without_delay(decision, node),
                 (Some(Abridged::ClearMiss), Some(node)) => forecast::clear_miss(decision, node),
+                (Some(Abridged::OnRequest), _) => format!(
+                    "{}. {}",
+                    no_answer(decision).trim_end_matches('.'),
+                    timeouts_tried(decision, conclusions)
+                ),
                 _ => no_answer(decision),
             },
         };
         let mut lines = vec![Line::Prose(format!("{title}: {why}"))];
         lines.extend(cause::of_miss(decision, conclusions).map(Line::Prose));
         lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
+        lines.extend(broken_by_patch(decision, conclusions).map(Line::Prose));
         return lines;
     };
     let has_batcher = recommended.run().has_batcher();
@@ -164,14 +193,20 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
     lines.extend(recommended.patch.clone().map(Line::Patch));
     lines.extend(forecast::with_acknowledgements(decision, &recommended.best).map(Line::Prose));
     lines.extend(cause::of_written(recommended, &decision.limits().goal(), conclusions).map(Line::Prose));
-    if recommended.is_as_written {
+    let needs_no_change = conclusions.decisions().all(|(_, other)| {
+        other.unfitness().is_none() && other.recommendation().is_some_and(|answer| answer.is_as_written)
+    });
+    if needs_no_change {
         lines.push(Line::Prose("    the source needs no change".to_owned()));
     }
     lines.extend(decision.rejections().iter().map(rejection).map(Line::Prose));
+    lines.extend(broken_by_patch(decision, conclusions).map(Line::Prose));
     lines.extend(decision.too_tight().map(too_tight).map(Line::Prose));
     lines.extend(failures_of_search(decision, recommended, conclusions).map(Line::Prose));
-    if let Some(partitioned) = recommended.partitioned.as_ref().filter(|run| !run.record.is_ok()) {
-        lines.extend(failure_with_partitions(partitioned));
+    if let Some(partitioned) = recommended.partitioned.as_ref().filter(|run| !run.record.is_ok())
+        && decision.unfitness().is_none()
+    {
+        lines.extend(failure_with_partitions(partitioned, title));
     }
     lines
 }
@@ -187,6 +222,16 @@ fn rejection(Rejection { candidate, fresh_runs, objection }: &Rejection<'_>) -> 
         Objection::TooClose => format!("its {fresh} came too close to a limit"),
     };
     format!("{} was rejected: {why}.", values(candidate.run()))
+}
+
+/// Names the values that fail with partitions, where the source as it is written does not.
+fn broken_by_patch(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
+    let failed = conclusions.runs().failures_of_patches(decision.candidates().first()?.run());
+    let places = distinct(failed.iter().map(|record| values(&record.run))).join(" and ");
+    let what = if failed.first()?.has_lost_values() { "lose values" } else { "fail" };
+    Some(format!(
+        "Rejected: {places}, which would make the node {what} with partitions. As it is written, it does not."
+    ))
 }
 
 fn too_tight(candidate: &Candidate<'_>) -> String {
@@ -225,14 +270,18 @@ pub(super) fn failures_at(failed: &[&RunRecord]) -> Option<String> {
     (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
 }
 
-fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>) -> Vec<Line> {
+fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>, title: &str) -> Vec<Line> {
+    let node = if record.run.has_batcher() { "the node behind a batcher" } else { "the node" };
     let reason = record.measured.reason.trim_end_matches('.');
     let what = if !record.is_result() {
         format!("The run with partitions has no result ({reason})")
     } else if record.has_lost_values() {
-        "But with partitions it loses values, which 3c forbids".to_owned()
+        format!("{title}: {node} has not passed: with partitions it loses values, which 3c forbids")
     } else {
-        format!("But with partitions it fails ({}: {reason})", record.measured.status)
+        format!(
+            "{title}: {node} has not passed: with partitions it fails ({}: {reason})",
+            record.measured.status
+        )
     };
     let cause =
         Goal::default().cause_of_miss(record).map(|cause| format!(". {}", cause.text.trim_end_matches('.')));
@@ -264,7 +313,7 @@ fn choice(
     let values = values(recommended.run());
     let has_batcher = recommended.run().has_batcher();
     let advice = if has_batcher {
-        forecast::batching(decision, recommended.run(), &figures)
+        forecast::batching(decision, recommended.run(), conclusions.runs().timer.as_deref(), &figures)
     } else {
         format!("{verb} {values}: {figures}")
     };
@@ -337,7 +386,8 @@ pub fn values(run: &RunSpec) -> String {
 fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
     /// The ratio to a limit from which another machine or engine can make the difference.
     const TIGHT: f64 = 0.98;
-    let survived = best.partitioned.as_ref().is_some_and(|run| run.record.is_ok());
+    let survived =
+        !best.best.has_unfit_design && best.partitioned.as_ref().is_some_and(|run| run.record.is_ok());
     let Some(fresh) = best.confirmation else {
         return survived.then(|| "It passed a run with partitions".to_owned()).into_iter().collect();
     };
@@ -346,7 +396,8 @@ fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
     let tight = goal.loads(&passed).into_iter().find(|(_, load)| *load > TIGHT).map(|(metric, load)| {
         format!("Its {} came within {:.0} % of the limit", metric.label, (100.0 * (1.0 - load)).ceil())
     });
-    [format!("It passed {}{partitions}", count(passed.len(), "fresh run"))].into_iter().chain(tight).collect()
+    let verb = if best.best.has_unfit_design { "met the limits in" } else { "passed" };
+    [format!("It {verb} {}{partitions}", count(passed.len(), "fresh run"))].into_iter().chain(tight).collect()
 }
 
 /// Returns what speaks against the best configuration, as clauses.

@@ -1,13 +1,10 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
-use std::path::Path;
-
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::RunSpec;
+
 use bench_test::causes::{Explanation, Habit};
-use bench_test::options::usage::node_flags;
 
 use super::answer::values;
 
@@ -34,8 +31,7 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
 
 /// Names a bug that the recommended value still has. Its timer only slows that down.
 pub(super) fn remaining_bug(recommended: &Recommendation<'_>) -> Option<String> {
-    let mut causes = recommended.best.runs.iter().flat_map(|record| &record.causes().0);
-    causes.find(|cause| cause.habit.is_bug()).map(|bug| bug.text.clone())
+    recommended.best.runs.iter().find_map(|record| Some(record.causes().bug()?.text.clone()))
 }
 
 /// Explains why the source's own value yields to the recommended one, if it misses a limit.
@@ -97,16 +93,8 @@ fn with_place(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conc
     });
     let is_its_timer = cause.habit == Habit::RepeatsEarly
         && longer.any(|other| other.causes().of(Habit::RepeatsEarly).is_none());
-    match varied_constant(run) {
+    match &conclusions.runs().timer {
         Some(place) if is_its_timer => format!("{} That wait is set at {place}.", cause.text),
         _ => cause.text.clone(),
     }
-}
-
-/// Returns the argument of `--vary` with which the node of `run` was built, if there is only one.
-fn varied_constant(run: &RunSpec) -> Option<String> {
-    let flags = node_flags(Path::new(""), &mut run.env.clone());
-    let mut places = flags.windows(2).filter(|pair| pair[0] == "--vary").map(|pair| pair[1].clone());
-    let first = places.next()?;
-    places.next().is_none().then_some(first)
 }

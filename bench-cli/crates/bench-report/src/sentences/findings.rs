@@ -35,7 +35,7 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
         sections.push(Answer {
             question: question(scenario, decision),
             findings: findings(scenario, decision, conclusions),
-            is_met: decision.is_met(),
+            is_met: decision.is_met() && decision.unfitness().is_none(),
             next: next_steps::all(scenario, decision, conclusions, sweep),
         });
     }
@@ -64,7 +64,10 @@ fn findings(scenario: &Scenario<'_>, decision: &Decision<'_>, conclusions: &Conc
     let lines = answer::lines(decision, conclusions);
     let mut findings: Vec<String> =
         lines.iter().map(|line| line.text(conclusions).trim().to_owned()).collect();
-    if decision.as_it_is().is_some() {
+    if decision.as_it_is().is_some()
+        || decision.unfitness().is_some()
+        || conclusions.runs().batches == Some(false) && !decision.is_met()
+    {
         return findings;
     }
     if !matches!(decision.choice(), Choice::Indifferent) {
@@ -85,7 +88,7 @@ fn findings(scenario: &Scenario<'_>, decision: &Decision<'_>, conclusions: &Conc
 }
 
 fn medians(candidate: &Candidate<'_>) -> String {
-    answer::medians(&candidate.assessed.configuration(), candidate.shown_runs())
+    answer::medians(&candidate.assessed.configuration(), &candidate.runs)
 }
 
 impl Answer {
@@ -95,7 +98,7 @@ impl Answer {
             let verdict = if *is_confirmed { "confirmed" } else { "not confirmed" };
             format!("{verdict} by {folder}: {}", describe(configuration))
         };
-        let others = "all other figures in this report are those of the search, without these fresh runs";
+        let others = "the table counts these fresh runs too; fits and plots have only those of the search";
         (!checks.is_empty()).then(|| Answer {
             question: format!("What tune checked with fresh runs, for {limits}"),
             findings: checks.iter().rev().map(finding).chain([others.to_owned()]).collect(),

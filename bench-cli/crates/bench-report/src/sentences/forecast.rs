@@ -42,11 +42,14 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
 
 /// Returns the verdict on a node whose timer, as the probes have shown, is no batch timeout.
 pub(super) fn without_delay(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
-    format!("{}. Its timer delays no value, and cannot reach the limits", clear_miss(decision, node))
+    format!("{}. It does not batch: its timer delays no value", clear_miss(decision, node))
 }
 
 /// Returns the verdict on a node with a timer, of which only the value in the source has a run of full length.
 pub(super) fn clear_miss(decision: &Decision<'_>, node: &Candidate<'_>) -> String {
+    if !node.runs.iter().any(|record| record.is_result()) {
+        return "as it is written, the node has no whole run".to_owned();
+    }
     let goal = decision.limits().goal();
     let is_fast_enough = goal.missed_by(&node.runs).iter().all(|metric| !metric.is_latency());
     let figures = if is_fast_enough { messages(node, &goal) } else { figures(node, &goal) };
@@ -94,21 +97,20 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
             .flat_map(|it| [Line::Prose("To see it:".to_owned()), Line::Command(it)])
             .collect();
     }
-    if conclusions.with_batcher().is_some() {
+    if conclusions.with_batcher().is_some() || decision.unfitness().is_some() {
         return Vec::new();
     }
     if let Some(why) = cause::of_no_forecast(conclusions).filter(|_| !decision.is_met()) {
         return vec![Line::Prose(why)];
     }
     // Batching would only hide a bug.
-    if node.runs.iter().flat_map(|record| &record.causes().0).any(|cause| cause.habit.is_bug())
-        && !decision.is_met()
-    {
+    if node.runs.iter().any(|record| record.causes().bug().is_some()) && !decision.is_met() {
         return Vec::new();
     }
     let invitation = match (decision.needs_batching(), decision.is_met()) {
         _ if conclusions.runs().spec.is_none() => return Vec::new(),
         (true, _) => "To pass, it needs fewer messages. To see what sending them in batches would give:",
+        (false, true) if node.runs.iter().any(|record| record.holds_values_back()) => return Vec::new(),
         (false, true) => "To see what batching would save:",
         (false, false) => return Vec::new(),
     };
@@ -128,11 +130,12 @@ pub(super) fn with_acknowledgements(decision: &Decision<'_>, best: &Candidate<'_
 }
 
 /// Says what to build, for a recommendation that was measured with a batcher.
-pub(super) fn batching(decision: &Decision<'_>, run: &RunSpec, figures: &str) -> String {
+pub(super) fn batching(decision: &Decision<'_>, run: &RunSpec, place: Option<&str>, figures: &str) -> String {
     let timer = run.parameters.iter().find(|(name, _)| name == TIMER).and_then(|(_, value)| value.size());
     let parameters = run.parameters.iter().filter(|(name, _)| name != TIMER).cloned().collect();
     let values = values(&RunSpec { parameters, ..run.clone() });
-    let timer = timer.map(|ms| format!(", and set your own timer to {ms} ms")).unwrap_or_default();
+    let place = place.map(|place| format!(" at {place}")).unwrap_or_default();
+    let timer = timer.map(|ms| format!(", and set your own timer{place} to {ms} ms")).unwrap_or_default();
     if decision.is_too_short() {
         return format!("with a batcher at {values}, these short runs have {figures}");
     }
@@ -170,7 +173,10 @@ fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
         .candidates()
         .iter()
         .filter(|candidate| candidate.runs.len() > 1 && candidate.failure.is_none());
-    let Some(best) = repeated.min_by(|a, b| a.cmp_cost_within_limits(b)) else {
+    // Each timeout that the search has rejected is followed by a shorter one.
+    let Some(best) = repeated
+        .min_by_key(|candidate| (!candidate.judgement.is_within_limits(), candidate.run().batch_timeout))
+    else {
         return Some(format!(
             "{NAME}: it fails ({}).",
             failed.first()?.measured.reason.trim_end_matches('.')
@@ -181,9 +187,7 @@ fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
     let limits = goal.challenge.unwrap_or("the limits");
     let sentence = if best.judgement.is_within_limits() {
         let messages = best.messages();
-        format!(
-            "{NAME}{every}: {messages:.2} msgs/op, within {limits}. Build a tree with four children for each node."
-        )
+        format!("{NAME}{every}: {messages:.2} msgs/op, within {limits}, if each node has four children.")
     } else {
         format!("{NAME} with four children for each node{every}: {}, outside {limits}.", figures(best, &goal))
     };

@@ -15,6 +15,7 @@
 pub mod answer;
 pub mod bytes;
 mod cause;
+pub mod change;
 pub(crate) mod differences;
 pub(crate) mod equation;
 pub mod failures;
@@ -25,6 +26,7 @@ pub mod next_steps;
 mod no_answer;
 pub mod slopes;
 pub mod standings;
+pub mod storm;
 pub mod unfinished;
 
 use bench_sweep::analysis::Warning;

@@ -30,6 +30,10 @@ pub(super) fn all(
     if conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky) {
         return steps;
     }
+    // The forecast is the next step.
+    if conclusions.with_batcher().is_some() {
+        return steps;
+    }
     if let Some(command) =
         sweep.filter(|_| conclusions.on_tree().is_none()).and_then(|sweep| topology_command(decision, sweep))
     {
@@ -37,7 +41,8 @@ pub(super) fn all(
     }
     if sweep.is_some() || is_repeatable(scenario) {
         let limits = limits_to_name(conclusions, sweep);
-        if let Some(contender) = decision.contender()
+        let too_close = if decision.advice().next.is_empty() { decision.too_close() } else { None };
+        if let Some(contender) = decision.contender().or(too_close)
             && let Some(command) = deciding_command(contender, sweep, limits)
         {
             steps.push((format!("To decide {}", contender.assessed.configuration()), command));
@@ -62,8 +67,11 @@ pub(super) fn all(
 /// configuration, or to find the best value. An unfinished answer has named its own.
 pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
     let is_flaky = conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky);
-    let has_other_way = conclusions.with_batcher().is_some() || conclusions.runs().gaps.abridged.is_some();
-    if is_flaky || has_other_way || !conclusions.missing().is_empty() {
+    let is_too_close = conclusions.decisions().any(|(_, decision)| decision.too_close().is_some());
+    let is_unfit = conclusions.decisions().any(|(_, decision)| decision.unfitness().is_some());
+    let has_other_way =
+        conclusions.with_batcher().is_some() || conclusions.runs().gaps.abridged.is_some() && !is_too_close;
+    if is_flaky || is_unfit || has_other_way || !conclusions.missing().is_empty() {
         return None;
     }
     let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());

@@ -1,8 +1,12 @@
 //! Why a sweep recommends nothing.
 
+use std::collections::BTreeSet;
+
 use bench_harness::plural::count;
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Obstacle, Remedy, Shortfall};
+use bench_sweep::analysis::conclusions::{
+    Candidate, Choice, Conclusions, Decision, Obstacle, Remedy, Shortfall,
+};
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
 pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
@@ -27,6 +31,20 @@ pub(super) fn no_answer(decision: &Decision<'_>) -> String {
         (Choice::None, None) => "no measured configuration passes".to_owned(),
     };
     [state].into_iter().chain(remedy).collect::<Vec<_>>().join("; ")
+}
+
+/// Lists the timeouts that a search without an answer has tried, since no table has its short runs.
+pub(super) fn timeouts_tried(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> String {
+    let mut attempts = conclusions.runs().attempts();
+    attempts.retain(|attempt| attempt.design == conclusions.runs().design);
+    let timeouts: BTreeSet<u64> =
+        attempts.iter().filter_map(|attempt| attempt.record.batch_timeout_ms()).collect();
+    let is_shortest_slow = decision.remedy().is_some_and(|remedy| {
+        remedy.shortfall == Shortfall::Latency
+            && remedy.witness.run().batch_timeout_ms().as_ref() == timeouts.first()
+    });
+    let remark = if is_shortest_slow { "; even the shortest is too slow" } else { "" };
+    format!("It tried {} ms{remark}.", timeouts.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
 }
 
 /// Says what the runs miss.

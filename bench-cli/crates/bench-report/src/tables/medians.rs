@@ -1,6 +1,7 @@
 //! The main table of a sweep: a row for each configuration, with its medians and verdicts.
 
 use bench_sweep::analysis::conclusions::Row;
+use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::analysis::{Conclusions, MetricDef, Series};
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
@@ -36,7 +37,9 @@ pub(crate) fn medians(
     sheet.header.extend(conclusions.limits().iter().map(Limits::short));
     for curve in conclusions.curves() {
         for row in curve.table_rows() {
-            let mut cells = vec![curve.series().name.clone(), row.point.x.to_string()];
+            let is_unbatched = conclusions.runs().batches == Some(false) && curve.table_rows().count() == 1;
+            let x = if is_unbatched { NO_BATCHING.to_owned() } else { row.point.x.to_string() };
+            let mut cells = vec![curve.series().name.clone(), x];
             for metric in &metrics {
                 cells.push(format_metric(metric.spread(row.runs.iter().copied()), metric.decimals));
             }
@@ -90,6 +93,9 @@ pub(crate) fn verdict(verdict: &RowVerdict) -> String {
             let metrics: Vec<&str> = verdict.missed.iter().map(|metric| metric.label).collect();
             format!("missed: {}", metrics.join(", "))
         }
+        judgement if verdict.has_unfit_design && judgement != Judgement::Failed => {
+            "failed: partitions".to_owned()
+        }
         judgement => judgement.verdict().label().to_owned(),
     }
 }
@@ -97,20 +103,33 @@ pub(crate) fn verdict(verdict: &RowVerdict) -> String {
 /// Like [`verdict`], but a forecast is never a pass.
 pub(crate) fn verdict_or_forecast(row: &RowVerdict, is_forecast: bool) -> String {
     match row.judgement {
-        Judgement::Passed if is_forecast => "would pass".to_owned(),
+        Judgement::Passed if is_forecast && !row.has_unfit_design => "would pass".to_owned(),
         _ => verdict(row),
+    }
+}
+
+/// Like [`verdict_or_forecast`], without saying what was missed.
+pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static str {
+    match row.judgement {
+        Judgement::Missed => "missed",
+        Judgement::Passed if is_forecast && !row.has_unfit_design => "would pass",
+        _ => row.verdict().label(),
     }
 }
 
 fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
     let verdict = verdict_or_forecast(row, is_forecast);
-    if row.is_recommended { format!("{verdict} {STAR}") } else { verdict }
+    if has_star(row) { format!("{verdict} {STAR}") } else { verdict }
+}
+
+fn has_star(verdict: &RowVerdict) -> bool {
+    verdict.is_recommended && !verdict.has_unfit_design
 }
 
 /// Explains the star, if a row has one.
 pub(crate) fn explain_marks(conclusions: &Conclusions<'_>) -> Option<String> {
     let mut rows = conclusions.curves().iter().flat_map(Curve::table_rows);
-    rows.any(Row::is_recommended).then(|| format!("{STAR}: recommended."))
+    rows.any(|row| row.verdicts.iter().any(has_star)).then(|| format!("{STAR}: recommended."))
 }
 
 /// Returns the legend of [`medians`]. If there are limits, the legend ends in a colon, because the caller

@@ -38,7 +38,7 @@ pub struct Part {
 /// and the counts of ok runs instead of a table.
 pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
     let mut parts = of_one_sweep(conclusions);
-    if conclusions.series().iter().all(Series::is_as_it_is) {
+    if conclusions.series().iter().all(Series::is_unbatched) {
         for part in parts.iter_mut().filter(|part| part.title == FITS) {
             part.title = "Routes";
             part.sheet.rows.clear();
@@ -49,6 +49,12 @@ pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
         parts.retain(|part| part.title != FRONT);
         let mut batched = of_one_sweep(forecast);
         batched[0].title = FORECAST;
+        if parts.iter().any(|part| part.title == FITS) {
+            batched
+                .iter_mut()
+                .filter(|part| part.title == FITS)
+                .for_each(|part| part.title = "Fits of the forecast");
+        }
         let notes = batched.pop_if(|part| part.title == NOTES);
         parts.splice(1..1, batched);
         match (parts.last_mut().filter(|part| part.title == NOTES), notes) {

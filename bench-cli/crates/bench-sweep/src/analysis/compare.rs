@@ -13,6 +13,8 @@
 //!
 //! The tests compare means, whereas the tables and plots of a single sweep show medians.
 
+#[doc(hidden)]
+pub mod answers;
 mod bytes;
 mod pairing;
 mod standing;

@@ -39,8 +39,15 @@ pub struct Series<'a> {
     pub records: Vec<&'a RunRecord>,
 }
 
-/// Returns whether the routes of all `runs` show that the node's timer holds no value back, as one for retries does not.
+/// Returns whether the node's timer holds no value back, as one for retries does not. A sweep of a source has stored that.
 pub(crate) fn has_idle_timer(runs: &[&RunRecord]) -> bool {
+    match runs.first().and_then(|record| record.measured.distribution.as_ref()?.batches()) {
+        Some(batches) => !batches,
+        None => routes_show_idle_timer(runs),
+    }
+}
+
+pub(super) fn routes_show_idle_timer(runs: &[&RunRecord]) -> bool {
     /// A value that waits for a timer waits half its period on average. This is a tenth of that.
     const MAX_SHARE: f64 = 0.05;
     let is_idle = |record: &&RunRecord| {

@@ -61,7 +61,7 @@ pub fn chosen<'a>(
             if let Some(best) = best {
                 let configuration =
                     BestConfiguration { limits: *decision.limits(), aim, assessed: best.assessed.clone() };
-                recommended.push((configuration, best.shown_runs().to_vec()));
+                recommended.push((configuration, best.runs.to_vec()));
             }
         }
     }

@@ -82,6 +82,11 @@ impl EngineResult {
         Distribution::set_causes(&mut self.distribution, causes);
         self
     }
+
+    fn with_tally(mut self, tally: Option<bench_test::runner::budget::Tally>) -> EngineResult {
+        Distribution::set_tally(&mut self.distribution, tally);
+        self
+    }
 }
 
 impl From<Outcome> for EngineResult {

@@ -2,7 +2,19 @@
 
 use std::cell::RefCell;
 
+use bench_harness::history::History;
+use bench_harness::network::counts::MessageCounts;
+use bench_harness::settings::Settings;
+use bench_harness::verdict;
+use bench_test::causes::Causes;
+use bench_test::judge::Findings;
+use bench_test::routes;
+use bench_test::runner::budget::Tally;
+use bench_test::store::journal::Journal;
+
+use super::in_process::SimulatedRun;
 use super::{EngineResult, RunRequest};
+use crate::record::{Distribution, Outcome, Status};
 
 type StandIn = Box<dyn FnMut(&RunRequest) -> EngineResult>;
 
@@ -23,4 +35,29 @@ pub fn with<T>(
 
 pub(super) fn run(request: &RunRequest) -> Option<EngineResult> {
     STAND_IN.with_borrow_mut(|stand_in| Some(stand_in.as_mut()?(request)))
+}
+
+/// Judges and measures a run of `broadcast` from its history and its messages, as the runner and its sweep would.
+pub fn measure(
+    settings: &Settings,
+    history: History,
+    journal: &Journal,
+    counts: MessageCounts,
+    tally: Option<Tally>,
+) -> EngineResult {
+    if tally.is_some_and(Tally::has_ended_early) {
+        let stopped = EngineResult::from(Outcome::failed(Status::RunnerFailed, "stopped"));
+        return stopped.with_causes(Causes::find(&history, journal, None, &[])).with_tally(tally);
+    }
+    let run = SimulatedRun { report: verdict::check(&history, settings), history, counts, journal: None };
+    let SimulatedRun { history, report, .. } = &run;
+    let anomalies = &report.workload.stories;
+    let findings = Findings::from_history(history, settings, report, anomalies, None);
+    let outcome = Outcome::of(run.metrics(), settings.recovery, || Some(0)).judged(findings);
+    let routes = (outcome.status() == Status::Ok).then(|| routes::follow(history, journal));
+    let causes = Causes::find(history, journal, routes.iter().flatten().next(), anomalies);
+    let mut result = EngineResult::from(outcome).with_causes(causes).with_tally(tally);
+    // Percentiles are only for plots.
+    Distribution::load_mut(&mut result.distribution);
+    EngineResult { distribution: result.distribution.map(|figures| figures.with_routes(routes)), ..result }
 }

@@ -86,6 +86,13 @@ fn check_threshold(
     } else if lacking > 0 {
         checks.doubt(format!("{name} is empty in {}", count(lacking, "correct run")), sweep.repeated());
     }
+    if sweep.has_skipped_timeouts() {
+        let command = sweep.with_flags(&format!(" --runs {}", sweep.repetitions()));
+        checks.doubt(
+            format!("{} has left out listed timeouts, at which {threshold} may be true", sweep.name),
+            [command],
+        );
+    }
     checks.passed += values.saturating_sub(crossings.len());
     if !crossings.is_empty() {
         checks.failures.push(format!("{threshold} is true:\n  {}", crossings.join("\n  ")));

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
-use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Attempt, Design, Failure, FailureKind, Purpose};
+use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
 use crate::spec::Names;
@@ -152,6 +152,17 @@ impl<'a> GatedSweep<'a> {
     pub(super) fn check_partitions(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
         let Some(failed) = self.runs.failed_with_partitions().next() else { return };
         if baseline.runs.failed_with_partitions().next().is_some() {
+            return;
+        }
+        // A node that is too close to a limit to tell did not get this run from earlier releases.
+        let limits = self.runs.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
+        let is_too_close = conclude(baseline.runs, View::new(limits))
+            .decisions()
+            .any(|(_, decision)| decision.too_close().is_some());
+        if is_too_close
+            && !baseline.runs.has_run_with_partitions()
+            && baseline.runs.gaps.missing_files.is_empty()
+        {
             return;
         }
         let failure = format!("{} fails with partitions ({})", self.name, self.describe(failed));

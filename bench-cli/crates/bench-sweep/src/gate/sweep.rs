@@ -9,6 +9,7 @@ use bench_test::options::usage::PROGRAM;
 
 use super::{Checks, Command};
 use crate::analysis::SweepRuns;
+use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
 use crate::campaign::sweep::folder::build_in;
@@ -158,6 +159,13 @@ impl<'a> GatedSweep<'a> {
             None => self.with_flags(""),
         };
         Ok(Progress::Unfinished(Unfinished { done, planned, command }))
+    }
+
+    /// Returns whether the sweep has chosen to leave out some of its timeouts, without `--answer-only`.
+    pub(super) fn has_skipped_timeouts(&self) -> bool {
+        matches!(self.runs.gaps.abridged, Some(Abridged::ClearMiss | Abridged::NoBatchTimeout))
+            && !self.runs.freedom.is_some_and(|freedom| freedom.skips_rest)
+            && self.spec.is_some_and(|spec| spec.grid.values(&Parameter::BatchTimeout).len() > 1)
     }
 
     /// Raises a doubt unless every planned run has a result.

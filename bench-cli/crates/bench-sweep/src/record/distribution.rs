@@ -8,10 +8,11 @@ use std::{fs, io};
 use anyhow::{Context as _, anyhow};
 use bench_test::causes::Causes;
 use bench_test::routes::Followed;
+use bench_test::runner::budget::Tally;
 
 use super::parameter_columns::ParameterColumns;
 use super::side_table::{self, SideRow, SideTable};
-use super::{CAUSES_FILE, Load, ROUTES_FILE, RunRecord, cell};
+use super::{CAUSES_FILE, Load, ROUTES_FILE, RunRecord, TALLIES_FILE, cell};
 use crate::spec::RunSpec;
 
 /// The name of the file in the folder of a sweep.
@@ -27,6 +28,9 @@ pub struct Distribution {
     percentiles: Vec<u64>,
     routes: Option<Box<Followed>>,
     causes: Causes,
+    tally: Option<Tally>,
+    /// Whether the design of the run batches, if its sweep has stored that.
+    batches: Option<bool>,
     load: Load,
 }
 
@@ -39,7 +43,14 @@ impl Distribution {
     }
 
     fn new(percentiles: Vec<u64>) -> Distribution {
-        Distribution { percentiles, routes: None, causes: Causes::default(), load: Load::default() }
+        Distribution {
+            percentiles,
+            routes: None,
+            causes: Causes::default(),
+            tally: None,
+            batches: None,
+            load: Load::default(),
+        }
     }
 
     /// Returns the percentiles in milliseconds, indexed by percent. Empty if they are unknown.
@@ -63,6 +74,31 @@ impl Distribution {
 
     pub(super) fn causes(&self) -> &Causes {
         &self.causes
+    }
+
+    pub(super) fn tally(&self) -> Option<&Tally> {
+        self.tally.as_ref()
+    }
+
+    /// Like [`Distribution::set_causes`].
+    pub(crate) fn set_tally(slot: &mut Option<Distribution>, tally: Option<Tally>) {
+        if tally.is_some() {
+            slot.get_or_insert_with(|| Distribution::new(Vec::new())).tally = tally;
+        }
+    }
+
+    pub(crate) fn batches(&self) -> Option<bool> {
+        self.batches
+    }
+
+    pub(crate) fn set_batching(slot: &mut Option<Distribution>, batches: bool) {
+        slot.get_or_insert_with(|| Distribution::new(Vec::new())).batches = Some(batches);
+    }
+
+    /// Stores in `slot` what explains a failed run. Such a run has neither latencies nor routes.
+    pub(crate) fn attach_to_failed(self, slot: &mut Option<Distribution>) {
+        Distribution::set_causes(slot, self.causes);
+        Distribution::set_tally(slot, self.tally);
     }
 
     /// Stores `causes` in `slot`, which gets a distribution without percentiles if it needs one.
@@ -117,13 +153,14 @@ impl SideRow for Distribution {
     }
 }
 
-/// A `latencies.csv` that is open for appending, with its `routes.csv` and `causes.csv`.
+/// A `latencies.csv` that is open for appending, with the other side tables.
 #[derive(Debug)]
 pub struct LatencyFile {
     latencies: SideTable<Distribution>,
     /// `None` if the folder's `routes.csv` is somebody else's file.
     routes: Option<SideTable<Followed>>,
     causes: Option<SideTable<Causes>>,
+    tallies: Option<SideTable<Tally>>,
     warnings: Vec<String>,
 }
 
@@ -135,12 +172,17 @@ impl LatencyFile {
     /// On an I/O error, or if the file is not a table of latencies.
     pub fn open(folder: &Path, parameters: ParameterColumns, replace: bool) -> io::Result<LatencyFile> {
         let open = || {
-            let [latencies, routes, causes] =
-                [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE].map(|name| folder.join(name));
+            let [latencies, routes, causes, tallies] =
+                [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE].map(|name| folder.join(name));
             if replace {
                 let routes = side_table::foreign::<Followed>(&routes).is_none().then_some(routes);
                 let causes = side_table::foreign::<Causes>(&causes).is_none().then_some(causes);
-                for path in routes.into_iter().chain(causes).chain([latencies]).filter(|path| path.exists()) {
+                let tallies = side_table::foreign::<Tally>(&tallies).is_none().then_some(tallies);
+                for path in [routes, causes, tallies, Some(latencies)]
+                    .into_iter()
+                    .flatten()
+                    .filter(|path| path.exists())
+                {
                     fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
                 }
             }
@@ -150,8 +192,9 @@ impl LatencyFile {
             };
             latencies.create()?;
             let routes = SideTable::open(folder, parameters.clone(), &mut warnings)?;
+            let tallies = SideTable::open(folder, parameters.clone(), &mut warnings)?;
             let causes = SideTable::open(folder, parameters, &mut warnings)?;
-            Ok(LatencyFile { latencies, routes, causes, warnings })
+            Ok(LatencyFile { latencies, routes, causes, tallies, warnings })
         };
         open().map_err(io_error)
     }
@@ -164,6 +207,7 @@ impl LatencyFile {
     /// Appends the distributions of the records that have one, in a single write to each file.
     pub fn append(&mut self, records: &[RunRecord]) -> io::Result<()> {
         self.latencies.append(records).map_err(io_error)?;
+        self.tallies.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)?;
         self.causes.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)?;
         self.routes.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)
     }
@@ -171,6 +215,7 @@ impl LatencyFile {
     /// Replaces the rows that `records` have atomically, and keeps all others.
     pub(crate) fn rewrite(&mut self, records: &[RunRecord]) -> anyhow::Result<()> {
         self.latencies.rewrite(records)?;
+        self.tallies.as_mut().map_or(Ok(()), |table| table.rewrite(records))?;
         self.causes.as_mut().map_or(Ok(()), |table| table.rewrite(records))?;
         self.routes.as_mut().map_or(Ok(()), |table| table.rewrite(records))
     }
@@ -200,6 +245,9 @@ pub(crate) fn read_for(folder: &Path, records: &[RunRecord]) -> (HashMap<RunSpec
     for (run, causes) in side_table::read::<Causes>(folder, records).rows {
         distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).causes = causes;
     }
+    for (run, tally) in side_table::read::<Tally>(folder, records).rows {
+        distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).tally = Some(tally);
+    }
     (distributions, latencies.unread + routes.unread)
 }
 
@@ -213,6 +261,7 @@ pub(crate) fn warnings(folder: &Path, records: &[RunRecord]) -> Vec<String> {
     let of_causes = side_table::read::<Causes>(folder, records).warning;
     of_plots
         .chain(of_causes.map(|warning| format!("{warning}; verdicts name no cause for those runs")))
+        .chain(side_table::read::<Tally>(folder, records).warning)
         .collect()
 }
 

@@ -118,6 +118,7 @@ impl ColumnLayout {
         }
         // Sort by name, as in a `RunSpec` built from a sweep, whatever the column order.
         record.run.parameters.sort_by(|(one, _), (other, _)| one.cmp(other));
+        record.void_if_cut_short();
         Ok(record)
     }
 }

@@ -24,6 +24,7 @@ mod routes;
 mod side_table;
 mod table;
 mod table_file;
+mod tallies;
 #[doc(hidden)]
 pub mod typed;
 
@@ -56,6 +57,9 @@ pub use distribution::Distribution;
 pub use results::Metrics;
 #[doc(hidden)]
 pub use routes::ROUTES_FILE;
+#[doc(hidden)]
+pub use tallies::TALLIES_FILE;
+pub(crate) use tallies::max_operations;
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]
@@ -139,6 +143,12 @@ impl RunRecord {
         self.measured.status != Status::RunnerFailed && !self.is_undecided()
     }
 
+    /// Returns whether the run shows a fault of the node.
+    #[doc(hidden)]
+    pub fn has_failed(&self) -> bool {
+        self.is_result() && !self.is_ok()
+    }
+
     /// Returns whether the run was killed in simulated time, or was late before it had launched a node. Either depends
     /// on the machine, and says nothing about the node's results.
     #[doc(hidden)]
@@ -217,6 +227,13 @@ impl RunRecord {
     pub fn causes(&self) -> &Causes {
         static NONE: Causes = Causes(Vec::new());
         self.measured.distribution.as_ref().map_or(&NONE, Distribution::causes)
+    }
+
+    /// Returns whether the routes of the run show that values wait in the nodes.
+    #[doc(hidden)]
+    pub fn holds_values_back(&self) -> bool {
+        let routes = self.measured.distribution.as_ref().and_then(|figures| figures.routes()?.as_ref().ok());
+        routes.is_some_and(|routes| routes.wait_in_each_node_ms().is_some())
     }
 
     /// Returns whether values were missing at the end of the run.

@@ -26,6 +26,8 @@ pub(super) struct Request<'a> {
     pub kind: Cow<'a, str>,
     pub sent: u64,
     pub has_msg_id: bool,
+    /// Whether its body has a list of several items.
+    pub has_list: bool,
     pub arrived: Option<u64>,
     /// When its reply has arrived.
     pub answered: Option<u64>,
@@ -39,6 +41,20 @@ pub(super) struct Request<'a> {
     pub last_of_node: Option<usize>,
     pub last_on_link: Option<usize>,
     pub last_copy: Option<usize>,
+    /// The number of its earlier copies on this link.
+    earlier_copies: usize,
+    /// When the first reply to one of those has arrived.
+    first_answered: Option<u64>,
+    /// Whether a newer request of its type has used the link since its first copy. A node that sends its whole state, or
+    /// all that is unconfirmed, repeats only its latest message.
+    pub is_overtaken: bool,
+}
+
+impl Request<'_> {
+    /// Returns whether it repeats a request that had been answered, and so is no retry.
+    pub(super) fn ignores_reply(&self) -> bool {
+        self.first_answered.is_some_and(|at| at + REACTION < self.sent)
+    }
 }
 
 /// The first messages between the nodes of a run.
@@ -53,6 +69,8 @@ pub(super) struct Exchanges<'a> {
     pub to_self_count: usize,
     /// Twice the median time on the network.
     pub round_trip: u64,
+    /// Whether most nodes pass on their first value as it arrives, and not on a tick.
+    pub sends_at_once: bool,
     /// When each node has received each content, in order.
     arrivals: FxHashMap<(NodeId, u64), Vec<u64>>,
     /// When each node has received replies, in order.
@@ -61,7 +79,8 @@ pub(super) struct Exchanges<'a> {
 
 #[derive(Deserialize)]
 struct Head<'a> {
-    #[serde(borrow, default)]
+    // Go reads a key in any case, so its nodes work without the tag `json:"type"`.
+    #[serde(borrow, default, alias = "Type")]
     r#type: Cow<'a, str>,
     msg_id: Option<i128>,
     in_reply_to: Option<i128>,
@@ -104,8 +123,10 @@ impl<'a> Exchanges<'a> {
             .chain(exchanges.replies.values_mut())
             .for_each(|times| times.sort_unstable());
         exchanges.link_requests();
+        exchanges.sends_at_once = exchanges.are_first_requests_reactions(journal);
         // A batcher holds a confirmation until its next batch.
         exchanges.find_confirmations(if journal.has_batches() { u64::MAX } else { REACTION });
+        exchanges.follow_copies();
         exchanges
     }
 
@@ -117,6 +138,11 @@ impl<'a> Exchanges<'a> {
             kind: head.r#type,
             sent: message.sent,
             has_msg_id: head.msg_id.is_some(),
+            has_list: message
+                .body
+                .split('[')
+                .skip(1)
+                .any(|list| list.matches([',', ']']).next() == Some(",")),
             arrived: message.delivered,
             answered: None,
             confirmed: None,
@@ -125,6 +151,9 @@ impl<'a> Exchanges<'a> {
             last_of_node: None,
             last_on_link: None,
             last_copy: None,
+            earlier_copies: 0,
+            first_answered: None,
+            is_overtaken: false,
         });
     }
 
@@ -137,6 +166,46 @@ impl<'a> Exchanges<'a> {
             request.last_on_link = on_link.insert(request.link, index);
             request.last_copy = copies.insert((request.link, request.content), index);
         }
+    }
+
+    /// Tells each repeat what has happened since its first copy.
+    fn follow_copies(&mut self) {
+        let mut newest = FxHashMap::default();
+        for index in 0..self.requests.len() {
+            let (earlier, later) = self.requests.split_at_mut(index);
+            let request = &mut later[0];
+            let channel = (request.link, request.kind.clone());
+            let Some(copy) = request.last_copy.map(|index| &earlier[index]) else {
+                newest.insert(channel, request.content);
+                continue;
+            };
+            request.earlier_copies = copy.earlier_copies + 1;
+            request.first_answered = copy.first_answered.or(copy.answered);
+            request.is_overtaken = newest.get(&channel) != Some(&request.content);
+        }
+    }
+
+    fn are_first_requests_reactions(&self, journal: &Journal) -> bool {
+        let mut first_broadcast = FxHashMap::default();
+        for message in journal.others().iter().filter(|message| matches!(message.src, Address::Client(_))) {
+            if message.body.contains("\"broadcast\"") {
+                first_broadcast.entry(message.dest).or_insert(message.delivered);
+            }
+        }
+        let mut first_from_peer = FxHashMap::default();
+        for request in &self.requests {
+            first_from_peer.entry(request.link.1).or_insert(request.arrived);
+        }
+        let mut nodes = 0;
+        let mut reacting = 0;
+        for first in self.requests.iter().filter(|request| request.last_of_node.is_none()) {
+            let node = first.link.0;
+            let arrivals = [first_broadcast.get(&Address::Node(node)), first_from_peer.get(&node)];
+            let mut arrivals = arrivals.into_iter().flatten().flatten();
+            nodes += 1;
+            reacting += usize::from(arrivals.any(|&at| (at..=at + REACTION).contains(&first.sent)));
+        }
+        2 * reacting > nodes
     }
 
     /// Pairs each unanswered request with a message of another type that its receiver sends back `within` this time.
@@ -171,9 +240,7 @@ impl<'a> Exchanges<'a> {
     }
 
     /// Lists the repeats that go on to the end, although newer requests of their type have followed.
-    ///
-    /// A node that sends its whole state on each tick repeats only its latest message. And one that sends a fixed number
-    /// of copies stops.
+    /// A node that sends a fixed number of copies has none.
     pub(super) fn endless_repeats(&self) -> Vec<&Request<'a>> {
         let end = self.requests.last().map_or(0, |last| last.sent);
         let mut spans: FxHashMap<(Link, u64), Range<u64>> = FxHashMap::default();
@@ -186,18 +253,18 @@ impl<'a> Exchanges<'a> {
             let span = &spans[&(request.link, request.content)];
             let lasts = span.end - span.start;
             let is_endless = lasts >= (end - span.start) * 3 / 4 && lasts > 2 * self.round_trip;
-            if is_endless && self.is_overtaken(request) {
+            if is_endless && request.is_overtaken {
                 repeats.push(request);
             }
         }
         repeats
     }
 
-    /// Returns whether another request of the same type has used the link since the last copy of `request`.
-    fn is_overtaken(&self, request: &Request<'_>) -> bool {
-        request.last_on_link.is_some_and(|index| {
-            Some(index) != request.last_copy && self.requests[index].kind == request.kind
-        })
+    /// Returns whether the sender of `request` had received a copy for each time that it has repeated it, however long ago.
+    pub(super) fn has_copy_for_each_repeat(&self, request: &Request<'_>) -> bool {
+        let arrivals = self.arrivals.get(&(request.link.0, request.content));
+        arrivals
+            .is_some_and(|times| times.partition_point(|at| *at <= request.sent) >= request.earlier_copies)
     }
 
     /// Returns whether the sender of `request` had received the same content `within` this time before.

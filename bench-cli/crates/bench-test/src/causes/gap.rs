@@ -10,7 +10,8 @@ use rustc_hash::FxHashSet;
 pub(super) struct Gap {
     /// The node that got it from a client.
     pub origin: NodeId,
-    pub lacking: Vec<NodeId>,
+    /// The nodes that no value of `origin` has reached.
+    pub unreached: Vec<NodeId>,
 }
 
 impl Gap {
@@ -27,13 +28,10 @@ impl Gap {
                 _ => {}
             }
         }
-        broadcasts.into_iter().find_map(|(value, origin)| {
-            let lacking: Vec<NodeId> = final_reads
-                .iter()
-                .filter(|(_, read)| !read.contains(&value))
-                .map(|(node, _)| *node)
-                .collect();
-            (!lacking.is_empty()).then_some(Gap { origin, lacking })
-        })
+        let &(_, origin) =
+            broadcasts.iter().find(|(value, _)| final_reads.values().any(|read| !read.contains(value)))?;
+        broadcasts.retain(|(_, node)| *node == origin);
+        final_reads.retain(|_, read| !broadcasts.iter().any(|(value, _)| read.contains(value)));
+        Some(Gap { origin, unreached: final_reads.into_keys().collect() })
     }
 }

@@ -108,6 +108,11 @@ impl Causes {
         self.0.iter().find(|explanation| explanation.habit == habit)
     }
 
+    /// Returns the first habit that is a mistake under any limit.
+    pub fn bug(&self) -> Option<&Explanation> {
+        self.0.iter().find(|explanation| explanation.habit.is_bug())
+    }
+
     /// Returns the habit that deserves a warning even in a run that passes.
     pub(crate) fn waste(&self) -> Option<&Explanation> {
         self.0.iter().find(|cause| cause.habit.is_bug() || cause.habit == Habit::RepeatsBehindBatcher)

@@ -19,12 +19,14 @@ const MIN_REQUESTS: usize = 10;
 
 /// A single event is proof.
 const ALL: f64 = 100.0;
+/// A share that leaves room only for the first and last messages of a run.
+const NEARLY_ALL: f64 = 99.0;
 /// A share that coincidences in a busy cluster do not reach.
 const MOST: f64 = 50.0;
 /// A share of the messages that occasional losses and slow replies do not reach.
 const MANY: f64 = 20.0;
-/// The share of one node among 25.
-const SOME: f64 = 3.0;
+/// Any share that is worth a sentence.
+const SOME: f64 = 1.0;
 
 pub(super) struct Row {
     habit: Habit,
@@ -124,9 +126,9 @@ fn sends_nothing(run: &Run<'_>) -> Option<Count> {
     (run.gap.is_some() && run.journal.messages().is_empty()).then_some(Count { percent: ALL, text })
 }
 
-/// Finds a node that lacks a value, and to which no chain of links leads from the value's first node.
+/// Finds a node that has none of another's values, and to which no chain of links leads from there.
 fn sends_one_way(Run { history, journal, exchanges, gap, .. }: &Run<'_>) -> Option<Count> {
-    let Gap { origin, lacking } =
+    let Gap { origin, unreached } =
         gap.as_ref().filter(|_| exchanges.message_count == journal.messages().len())?;
     let links: BTreeSet<(NodeId, NodeId)> = exchanges.requests.iter().map(|request| request.link).collect();
     if links.is_empty() || links.iter().any(|&(src, dest)| src != dest && links.contains(&(dest, src))) {
@@ -138,7 +140,7 @@ fn sends_one_way(Run { history, journal, exchanges, gap, .. }: &Run<'_>) -> Opti
     {
         reached.insert(dest);
     }
-    let unreached = lacking.iter().find(|node| !reached.contains(node))?;
+    let unreached = unreached.iter().find(|node| !reached.contains(node))?;
     let text = format!(
         "On each link, the nodes send only one way, so nothing leads from {} to {}. Send values in both directions.",
         history.nodes()[origin.index()],
@@ -148,8 +150,11 @@ fn sends_one_way(Run { history, journal, exchanges, gap, .. }: &Run<'_>) -> Opti
 }
 
 /// Counts the new requests that leave just as the reply to the one before arrives. A ticker of one round trip does so
-/// too, but builds no queue: its values wait less than a round trip in each node, and all have left at the end.
+/// too, so the node must send at once while it is idle, and its values must queue.
 fn waits_for_replies(Run { journal, exchanges, routes, gap, .. }: &Run<'_>) -> Option<Count> {
+    if !exchanges.sends_at_once {
+        return None;
+    }
     let requests = &exchanges.requests;
     let follows = |request: &Request<'_>, earlier: Option<usize>| {
         let answered = earlier.and_then(|index| requests[index].answered);
@@ -201,30 +206,33 @@ fn forwards_known(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
     Some(Count { percent, text })
 }
 
-/// Returns the repeats of a node without a retry timer, if it sends several copies at once. No timer does that.
+/// Returns the repeats if each passes on a received copy, and many leave together, which no timer explains.
+///
+/// This counts the copies, and does not time them: in a storm, they queue in the node's pipe.
 fn multiplying_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Request<'e>>> {
     let repeats: Vec<&Request<'_>> = exchanges.repeats().map(|(request, _)| request).collect();
-    let at_once = exchanges.repeats().filter(|(request, copy)| request.sent - copy.sent <= REACTION).count();
-    (percent(at_once, repeats.len()) >= MANY && !has_retry_timer(exchanges)).then_some(repeats)
+    let together = exchanges
+        .repeats()
+        .filter(|(request, copy)| request.is_overtaken && request.sent - copy.sent <= REACTION);
+    let passed_on = repeats.iter().filter(|request| exchanges.has_copy_for_each_repeat(request));
+    let is_proven = percent(together.count(), repeats.len()) >= MANY
+        && percent(passed_on.count(), repeats.len()) >= NEARLY_ALL;
+    is_proven.then_some(repeats)
 }
 
-/// Returns the endless repeats that wait for no reply, and so are no retries, if many of them follow a copy.
+/// Returns the endless repeats that wait for no reply, and so are no retries, if they are reactions to a copy.
 fn circulating_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Request<'e>>> {
     let mut repeats = exchanges.endless_repeats();
-    repeats.retain(|request| {
-        let copy = request.last_copy.map(|index| &exchanges.requests[index]);
-        !request.has_msg_id
-            || copy.and_then(|copy| copy.answered).is_some_and(|at| at + REACTION < request.sent)
-    });
+    repeats.retain(|request| !request.has_msg_id || request.ignores_reply());
     let prompted = repeats.iter().filter(|request| exchanges.follows_copy(request, REACTION)).count();
-    (percent(prompted, repeats.len()) >= MANY).then_some(repeats)
+    (exchanges.sends_at_once && percent(prompted, repeats.len()) >= NEARLY_ALL).then_some(repeats)
 }
 
 /// Returns whether some repeats follow no copy, as those of a value's first node do.
 fn has_retry_timer(exchanges: &Exchanges<'_>) -> bool {
     let unprompted =
         exchanges.repeats().filter(|(request, _)| !exchanges.follows_copy(request, 2 * REACTION)).count();
-    percent(unprompted, exchanges.repeats().count()) >= 1.0
+    percent(unprompted, exchanges.repeats().count()) >= SOME && multiplying_copies(exchanges).is_none()
 }
 
 /// Counts the endless repeats of requests that never get a reply. Many nodes forget it only for a value that they know.
@@ -245,28 +253,45 @@ fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
     }
     let (kind, repeats) = by_kind.into_iter().max_by_key(|(_, repeats)| repeats.len())?;
     let is_ever_answered = answered.into_iter().any(|request| request.kind == kind);
+    // Gossip of the whole state, in pages, expects no reply.
+    if !is_ever_answered && repeats.iter().any(|request| request.has_list) {
+        return None;
+    }
     let kind: String = kind.chars().filter(|c| c.is_alphanumeric() || "_-".contains(*c)).take(40).collect();
+    let (name, requests) = match kind.as_str() {
+        "" => ("A request without a `type`".to_owned(), "requests".to_owned()),
+        kind => (format!("`{kind}`"), format!("`{kind}` requests")),
+    };
     let percent = exchanges.percent(repeats);
     let text = if is_ever_answered {
         format!(
-            "Some `{kind}` requests are never answered, and their repeats are {percent:.0} % of the messages. Reply to each, even if its \
+            "Some {requests} are never answered, and their repeats are {percent:.0} % of the messages. Reply to each, even if its \
              value is known."
         )
     } else {
         format!(
-            "`{kind}` has a msg_id but is never answered, and its repeats are {percent:.0} % of the messages. Reply to it, with in_reply_to."
+            "{name} has a msg_id but is never answered, and its repeats are {percent:.0} % of the messages. Reply to it, with in_reply_to, \
+             and stop repeating it then."
         )
     };
     Some(Count { percent, text })
 }
 
 /// Lists the requests that are sent again while the reply to their last copy is on its way, each with its delay.
+///
+/// Only retries count: they end with their reply, and go on beside newer requests.
 fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec<u64>) {
     let early = exchanges.repeats().filter(|(request, copy)| {
         // Without a `msg_id`, nothing shows that the sender waits for an answer.
         copy.has_msg_id && copy.answered.or(copy.confirmed).is_some_and(|at| request.sent <= at)
     });
-    early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip()
+    let (early, delays): (Vec<&Request<'_>>, Vec<u64>) =
+        early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip();
+    let ignoring = exchanges.repeats().filter(|(request, _)| request.ignores_reply()).count();
+    let overtaken = early.iter().filter(|request| request.is_overtaken).count();
+    let are_retries =
+        percent(ignoring, exchanges.repeats().count()) < MOST && percent(overtaken, early.len()) >= MANY;
+    if are_retries { (early, delays) } else { Default::default() }
 }
 
 fn repeats_early(run: &Run<'_>) -> Option<Count> {
@@ -289,6 +314,10 @@ fn repeats_early(run: &Run<'_>) -> Option<Count> {
 }
 
 fn repeats_behind_batcher(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+    // Gossip of the whole state, in pages, goes on after its reply.
+    if exchanges.repeats().any(|(request, _)| request.has_list && request.ignores_reply()) {
+        return None;
+    }
     let (repeats, _) = early_repeats(exchanges);
     let percent = percent(repeats.len(), exchanges.requests.len());
     let text = format!(
@@ -299,23 +328,25 @@ fn repeats_behind_batcher(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Co
 
 /// Counts the requests that leave together with another on their link, if values wait in nodes and travel alone.
 fn sends_one_by_one(Run { history, journal, exchanges, routes, .. }: &Run<'_>) -> Option<Count> {
-    /// Values that wait longer than this in each node have met a timer, and not just a busy node.
-    const MIN_WAIT_MS: u64 = 15;
     const MAX_VALUES_PER_MESSAGE: f64 = 1.1;
-    let Routes { median, messages, .. } = routes.filter(|_| !journal.has_batches())?;
+    let routes = (*routes)?;
+    routes.wait_in_each_node_ms()?;
     let values = history
         .events()
         .iter()
         .filter(|op| op.function == Function::Broadcast && op.kind == OpType::Ok)
         .count();
-    let values_per_message = (values * (history.nodes().len() - 1)) as f64 / messages.new.max(1) as f64;
-    if values_per_message > MAX_VALUES_PER_MESSAGE || median.waited_ms < MIN_WAIT_MS * u64::from(median.hops)
-    {
+    let values_per_message =
+        (values * (history.nodes().len() - 1)) as f64 / routes.messages.new.max(1) as f64;
+    if values_per_message > MAX_VALUES_PER_MESSAGE || journal.has_batches() {
         return None;
     }
     let requests = &exchanges.requests;
     let follows_another = |request: &&Request<'_>| {
-        request.last_on_link.is_some_and(|index| request.sent - requests[index].sent <= REACTION)
+        let before = request.last_on_link.map(|index| &requests[index]);
+        before.is_some_and(|before| {
+            before.kind == request.kind && !before.has_list && request.sent - before.sent <= REACTION
+        })
     };
     // Batches would only hide the repeats, which have rows of their own.
     let new = requests.iter().filter(|request| request.last_copy.is_none());

@@ -106,6 +106,12 @@ pub fn with_other_flags(command: &clap::Command, words: &[String], mut error: cl
 
 /// Replaces clap's tips about an unknown flag of `command`, one of which would pass the flag to the node.
 pub fn explained(command: &str, mut error: clap::Error) -> clap::Error {
+    if let Some(ContextValue::Strings(missing)) = error.get(ContextKind::InvalidArg)
+        && missing.iter().any(|flag| flag.starts_with("--bin"))
+    {
+        let tip = "to build the node in this folder, give --source . instead";
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
     let flag = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(flag))
             if error.kind() == ErrorKind::UnknownArgument && flag.starts_with('-') =>

@@ -8,6 +8,7 @@ use bench_harness::checker::counterexample::list;
 use bench_harness::history::{History, Op};
 
 use super::{Cause, Finding, Findings};
+use crate::causes::{Causes, Habit};
 use crate::explain::silence::{self, Silence};
 use crate::output_tail::OutputTail;
 use crate::stack_trace::ErrorReport;
@@ -95,7 +96,16 @@ impl Findings {
         self.add_data_race(directory);
         let journal = journal.filter(|_| history.events().iter().any(Op::is_time_out));
         let breaches = journal.map(Journal::unmatched_replies).unwrap_or_default();
-        self.add_replies(history, &breaches, &silence::silenced(history), "");
+        let mut silences = silence::silenced(history);
+        // In a storm, requests wait behind the messages of peers. That proves no deadlock.
+        if !silences.is_empty()
+            && journal.is_some_and(|journal| {
+                Causes::find(history, journal, None, &[]).of(Habit::ForwardsKnown).is_some()
+            })
+        {
+            silences.clear();
+        }
+        self.add_replies(history, &breaches, &silences, "");
     }
 }
 

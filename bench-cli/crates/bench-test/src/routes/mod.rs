@@ -70,6 +70,12 @@ pub struct MessageUses {
 }
 
 impl Routes {
+    /// Returns how long a typical value waits in each node, if that shows a timer or a queue, and not just a busy node.
+    pub fn wait_in_each_node_ms(&self) -> Option<u64> {
+        const MIN_WAIT_MS: u64 = 15;
+        self.median.waited_ms.checked_div(self.median.hops.into()).filter(|ms| *ms >= MIN_WAIT_MS)
+    }
+
     /// Describes the routes in three sentences.
     #[doc(hidden)]
     pub fn describe(&self) -> String {

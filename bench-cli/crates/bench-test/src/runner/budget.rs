@@ -1,38 +1,81 @@
-//! Lets a sweep cut a run short once it has sent too many messages to pass, and learn how far an interrupted run got.
+//! Lets a sweep end a short run that sends far too many messages, and learn how far a run got.
 
 use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::history::{History, OpType, Process};
+use serde::{Deserialize, Serialize};
 
 use super::RunControl;
-use crate::judge::{Cause, Class, Finding};
+use crate::error::RunError;
 use crate::process::orphans;
 
-/// If a run's directory has this file, clients stop once the nodes have sent the number of messages in it.
+/// If a run's directory has this file, the run ends once the nodes have sent the number of messages in it.
 pub const FILE: &str = "max-messages";
 
 /// A run that a signal has ended writes one line on its messages and operations to this file, beside [`FILE`].
 pub const INTERRUPTED_FILE: &str = "interrupted.txt";
 
-/// The moment at which a run used up its budget.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Cut {
+/// Has the [`Tally`] of a run with a budget, or of a storm in a sweep. It lies beside [`FILE`].
+const TALLY_FILE: &str = "tally.json";
+
+/// So many messages take a few seconds to simulate. Ending a run sooner would save nothing.
+pub const MIN_MESSAGES: u64 = 50_000;
+
+/// The messages between nodes in a run that is short, or has ended early.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tally {
+    pub ending: Ending,
+    pub messages: u64,
+    pub messages_before_recovery: u64,
     /// The time since the first operation.
-    pub(super) after: Duration,
-    pub(super) messages: u64,
+    pub elapsed_ms: u64,
 }
 
-impl Cut {
-    pub(super) fn finding(self, time_limit: Duration) -> Finding {
-        let sentence = format!(
-            "it was cut short after {:.1} of {} s, since its {} messages already miss the limit for a whole run",
-            self.after.as_secs_f64(),
-            time_limit.as_secs_f64(),
-            self.messages
-        );
-        // Unlike other shortfalls, this one is the node's doing, so the sweep shows it as a warning.
-        Finding { class: Class::Warning, ..Finding::new(Cause::FewOperations, sentence) }
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Ending {
+    #[default]
+    Complete,
+    /// The nodes have used up their budget. Without one, the run would have gone on.
+    OverBudget,
+    /// The messages were multiplying, which ends any run.
+    Storm,
+}
+
+impl Tally {
+    /// Brings the counts up to date, and fails once they reach `budget`.
+    pub fn update(
+        &mut self,
+        messages: u64,
+        elapsed: Duration,
+        is_recovering: bool,
+        budget: Option<u64>,
+    ) -> Result<(), RunError> {
+        self.messages = messages;
+        self.elapsed_ms = elapsed.as_millis() as u64;
+        if !is_recovering {
+            self.messages_before_recovery = messages;
+        }
+        if budget.is_none_or(|budget| messages < budget) {
+            return Ok(());
+        }
+        self.ending = Ending::OverBudget;
+        let what = format!("stopped after {messages} messages in {:.1} s", elapsed.as_secs_f64());
+        Err(RunError::Limit { what })
+    }
+
+    pub fn has_ended_early(self) -> bool {
+        self.ending != Ending::Complete
+    }
+
+    /// Reads the tally of the run that was started in `directory`, if it has left one.
+    pub fn read(directory: &Path) -> Option<Tally> {
+        serde_json::from_slice(&std::fs::read(directory.join(TALLY_FILE)).ok()?).ok()
+    }
+
+    pub(super) fn write(self, directory: &Path) -> std::io::Result<()> {
+        std::fs::write(directory.join(TALLY_FILE), serde_json::to_vec(&self)?)
     }
 }
 

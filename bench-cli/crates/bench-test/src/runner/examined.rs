@@ -106,9 +106,7 @@ fn of_runner(spec: &TestConfig, control: &RunControl, stats: &DriverStats, repor
              request once.",
         ));
     }
-    if let Some(cut) = stats.cut {
-        findings.push(cut.finding(spec.settings.time_limit));
-    } else if control.plan.is_none() && spec.max_operations.is_none() {
+    if control.plan.is_none() && spec.max_operations.is_none() {
         findings.extend(few_operations_in(
             Some(&stats.journal),
             &spec.settings,

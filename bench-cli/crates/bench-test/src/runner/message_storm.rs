@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::budget::MIN_MESSAGES;
 use crate::error::RunError;
 
 /// Returns a generous upper bound on the messages per operation that a sensible algorithm needs in a cluster
@@ -31,11 +32,9 @@ pub(crate) fn ensure_no_storm<'a>(
     elapsed: Duration,
     busiest: impl FnOnce() -> &'a str,
 ) -> Result<(), RunError> {
-    /// Fewer messages than this never count as a storm.
-    const MIN_STORM_MESSAGES: u64 = 50_000;
     // A ticker of one millisecond sends a message and its acknowledgement over each link.
     let by_timers = 2 * flooding(nodes) as u64 * elapsed.as_millis() as u64;
-    if sent < MIN_STORM_MESSAGES.max(10 * most_per_operation(nodes) as u64 * requests + by_timers) {
+    if sent < MIN_MESSAGES.max(10 * most_per_operation(nodes) as u64 * requests + by_timers) {
         return Ok(());
     }
     let what = format!(

@@ -120,7 +120,7 @@ pub struct ExecutedRun {
     /// The run's directory, or `None` if the run ended before its history was written.
     pub directory: Option<PathBuf>,
     /// The history and the journal of a run that has no result.
-    partial: Option<(History, Journal)>,
+    pub(crate) partial: Option<(History, Journal)>,
     /// A paragraph for each power loss that took something.
     pub(crate) power_losses: Vec<String>,
     /// The content of [`METRICS_FILE`](crate::store::METRICS_FILE), for a run with results.

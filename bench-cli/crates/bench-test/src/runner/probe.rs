@@ -48,7 +48,7 @@ pub fn warm_up<'a>(nodes: impl IntoIterator<Item = &'a NodeCommand>, names: &[St
     let _ = nodes.into_iter().filter(is_new).find(|node| is_slow(node) && is_slow(node));
 }
 
-/// Calls `drive` with a silent configuration that has a temporary store and no network latency.
+/// Calls `drive` with a silent configuration that has a temporary store.
 fn start<T>(
     node: &NodeCommand,
     names: &[String],
@@ -57,7 +57,10 @@ fn start<T>(
     drive: impl Fn(&TestConfig, &Store, &mut Log, &Testbed) -> T,
 ) -> io::Result<T> {
     let folder = temporary_folder()?;
-    let latency = Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
+    // Without latency, two nodes that answer each other for ever would keep simulated time from advancing.
+    let has_peer = clock == ClockKind::Simulated && names.len() > 1;
+    let mean = if has_peer { Duration::from_millis(50) } else { Duration::ZERO };
+    let latency = Latency { mean, distribution: LatencyDistribution::Constant };
     let spec = TestConfig {
         settings: Settings { latency, ..settings },
         names: names.to_vec(),

@@ -33,13 +33,23 @@ pub(super) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> Stri
 /// Returns a folder that this process alone builds in, until [`clean_up`]. Without other commands, it is always the
 /// same, since a path in a node's environment can change a simulated run.
 pub(super) fn claim() -> anyhow::Result<PathBuf> {
-    let create = |folder: &Path| fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    let cache = location().filter(|folder| create(folder).is_ok()).context(
-        "--source builds in ~/.cache, which cannot be written; name another folder in XDG_CACHE_HOME",
-    )?;
+    let cache = location()
+        .context("--source builds in ~/.cache, but there is no home; name a folder in XDG_CACHE_HOME")?;
+    claim_in(&cache).with_context(|| {
+        format!("--source cannot build in {}; name another folder in XDG_CACHE_HOME", cache.display())
+    })
+}
+
+fn claim_in(cache: &Path) -> anyhow::Result<PathBuf> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(cache)?;
+    #[cfg(target_os = "linux")]
+    anyhow::ensure!(
+        !rustix::fs::statvfs(cache)?.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC),
+        "it is mounted with noexec"
+    );
     // It keeps the cache out of backups, and out of a snapshot of a project that contains it.
     fs::write(cache.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
-    let turn = lock(&cache)?;
+    let turn = lock(cache)?;
     for number in 0.. {
         let folder = cache.canonicalize()?.join(format!("{}{number:03}", prefix_of_builds()));
         if remove_if_free(&folder) {

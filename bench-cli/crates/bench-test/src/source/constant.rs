@@ -195,12 +195,17 @@ impl Constant {
         self
     }
 
-    /// Returns the edits that double the constant.
-    pub fn doubled(&self) -> anyhow::Result<Vec<Edit>> {
-        match &self.form {
-            Form::Number { value, .. } => self.set(&Value::number(2.0 * value)),
-            _ => self
-                .set(&Value::Duration(Duration::from_millis((2.0 * self.ms().unwrap_or_default()) as u64))),
+    /// Returns the edits that multiply the constant by `factor`. A whole number stays one, of at least 1.
+    pub fn scaled(&self, factor: f64) -> anyhow::Result<Vec<Edit>> {
+        match (&self.form, self.ms()) {
+            (Form::Number { value, .. }, ms) if factor >= 1.0 || ms.is_none() => {
+                let scaled = factor * value;
+                self.set(&Value::number(if value.fract() == 0.0 { scaled.ceil() } else { scaled }))
+            }
+            (_, ms) => {
+                let scaled_ms = (factor * ms.unwrap_or_default()).max(1.0);
+                self.set(&Value::Duration(Duration::from_millis(scaled_ms as u64)))
+            }
         }
     }
 

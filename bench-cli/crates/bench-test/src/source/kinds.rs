@@ -68,8 +68,7 @@ pub(super) fn has_harmless_content(folder: &Path) -> bool {
 }
 
 fn is_of_sweep(path: &Path) -> bool {
-    const TABLES: &str =
-        "sweep.csv attempts.csv latencies.csv routes.csv causes.csv summary.csv fits.csv parity.csv";
+    const TABLES: &str = "sweep.csv attempts.csv latencies.csv routes.csv causes.csv tallies.csv summary.csv fits.csv parity.csv";
     let name = lowercase_name(path);
     (is_among(SWEEP_NAMES, &name) || is_among(TABLES, &name)) && parent(path).join("sweep.csv").exists()
 }

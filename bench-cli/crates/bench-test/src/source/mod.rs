@@ -169,6 +169,8 @@ impl Source {
         if let Some(Choice { path, has_rivals }) = choice.as_ref().filter(|_| !is_quiet) {
             let why = if *has_rivals { " (chosen by its name; --source names another)" } else { "" };
             errln!("node: {}{why}", path.display());
+        } else if !is_quiet && matches!(profile, Profile::Release) {
+            errln!("node: {}, from {}", project.name, recipe.path.display());
         }
         let chosen = choice.filter(|choice| choice.has_rivals).map(|choice| choice.path);
         let file = |path: &PathBuf| {
@@ -230,7 +232,9 @@ impl Source {
             let place = vary.strip_prefix(&format!("{}=", varied.parameter)).unwrap_or(&vary);
             errln!(
                 "{}: {place}  {}",
-                varied.parameter.replace(BATCH_TIMEOUT, "batch timeout"),
+                varied
+                    .parameter
+                    .replace(BATCH_TIMEOUT, if found.delays_values { "batch timeout" } else { "timer" }),
                 self.code(&varied.constant, None)
             );
         }

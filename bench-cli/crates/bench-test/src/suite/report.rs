@@ -139,7 +139,7 @@ impl RunReport {
         };
         match &run.result {
             Ok(result) => report.describe(run, result),
-            Err(error) => report.abort(error),
+            Err(error) => report.abort(run, error),
         }
         report.warnings.extend(idle.map(|finding| finding.evidence).filter(|text| !text.is_empty()));
         report.explain_verdict();
@@ -290,7 +290,10 @@ impl RunReport {
         self.plan_file.is_some()
     }
 
-    fn abort(&mut self, error: &RunError) {
+    fn abort(&mut self, run: &ExecutedRun, error: &RunError) {
+        if let (RunError::Limit { .. }, Some((history, journal))) = (error, &run.partial) {
+            self.causes = Causes::find(history, journal, None, &[]);
+        }
         if let RunError::Interrupted(signal) = error {
             self.signal = Some(*signal);
         }

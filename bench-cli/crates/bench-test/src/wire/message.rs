@@ -26,6 +26,13 @@ const MAX_TEXT_BYTES: usize = 64 << 10;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Body(pub(crate) Arc<str>);
 
+impl Body {
+    #[doc(hidden)]
+    pub fn into_text(self) -> Arc<str> {
+        self.0
+    }
+}
+
 impl From<&str> for Body {
     fn from(text: &str) -> Body {
         Body(text.into())

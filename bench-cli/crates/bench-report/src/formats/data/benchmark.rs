@@ -33,7 +33,11 @@ struct Entry {
 pub fn json(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
     let mut runs: HashMap<String, Vec<&RunRecord>> = HashMap::new();
     let mut names = Vec::new();
-    for &record in conclusions.by_default_axis().iter().flat_map(|series| &series.records) {
+    for record in conclusions
+        .by_default_axis()
+        .iter()
+        .flat_map(|series| conclusions.with_failed_attempts(series).records)
+    {
         let name = configuration(record);
         runs.entry(name.clone()).or_default().push(record);
         names.push(name);

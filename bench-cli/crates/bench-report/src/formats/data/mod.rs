@@ -66,7 +66,9 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
         row.extend(columns::arranged(keys, |column| (column.name.to_owned(), column.cell(run)), inner));
         row
     };
-    csv(conclusions.by_default_axis().iter().flat_map(|series| {
+    let series: Vec<Series<'_>> =
+        conclusions.by_default_axis().iter().map(|series| conclusions.with_failed_attempts(series)).collect();
+    csv(series.iter().flat_map(|series| {
         series.records.chunk_by(|a, b| series.x(a) == series.x(b)).map(|runs| row(series, runs))
     }))
 }

@@ -20,6 +20,8 @@ pub struct Candidate<'a> {
     pub listed: Vec<&'a RunRecord>,
     /// The first of its attempts in which the node failed, wherever that was.
     pub failure: Option<&'a RunRecord>,
+    /// Whether its design fails with the partitions that the challenge requires, which no timeout mends.
+    pub has_unfit_design: bool,
     /// The latest check that has confirmed it within these limits.
     pub confirmation: Option<&'a Confirmation>,
 }
@@ -41,10 +43,23 @@ impl<'a> Candidate<'a> {
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
             let confirmation = find_confirmation(sweep, limits, &runs[0].run);
             let next_run = if confirmation.is_some() { NextRun::Within } else { assessed.verdict.into() };
-            let judgement = judge.judge(limits, &runs, next_run);
-            let failure = first_failure(&runs, failures, &judge);
+            let mut of_patches = sweep.failures_of_patches(&runs[0].run).into_iter();
+            let of_patch = of_patches.find(|failed| failed.run.batch_timeout == runs[0].run.batch_timeout);
+            let judgement =
+                if of_patch.is_some() { Judgement::Failed } else { judge.judge(limits, &runs, next_run) };
+            let failure = first_failure(&runs, failures, &judge).or(of_patch);
+            let has_unfit_design =
+                !limits.challenge().is_empty() && sweep.failure_of_design(&runs[0].run).is_some();
             assessed.verdict = judgement.verdict();
-            candidates.push(Candidate { assessed, judgement, runs, listed, failure, confirmation });
+            candidates.push(Candidate {
+                assessed,
+                judgement,
+                runs,
+                listed,
+                failure,
+                has_unfit_design,
+                confirmation,
+            });
         }
         candidates
     }
@@ -54,14 +69,9 @@ impl<'a> Candidate<'a> {
         &self.runs[0].run
     }
 
-    /// Returns the runs whose medians tables and sentences show: those in `sweep.csv`, if it has any.
-    pub fn shown_runs(&self) -> &[&'a RunRecord] {
-        if self.listed.is_empty() { &self.runs } else { &self.listed }
-    }
-
     /// Returns the median of `metric`, as tables show it.
     pub fn median(&self, metric: &MetricDef) -> Option<f64> {
-        Some(metric.spread(self.shown_runs().iter().copied())?.median)
+        Some(metric.spread(self.runs.iter().copied())?.median)
     }
 
     /// Returns the median of msgs/op, or infinity if that was not measured.

@@ -25,7 +25,7 @@ pub struct Curve<'a> {
 #[non_exhaustive]
 pub struct Row<'a> {
     pub point: Point,
-    /// Its runs in the grid, or else those that followed the grid.
+    /// Its whole runs: those of the grid, and then those that followed it.
     pub runs: Vec<&'a RunRecord>,
     /// Whether the grid has the configuration.
     pub is_listed: bool,
@@ -43,23 +43,30 @@ pub struct RowVerdict {
     /// The metrics in which any run reached its limit, in the order of a table's columns.
     pub missed: Vec<&'static MetricDef>,
     pub is_recommended: bool,
+    /// Whether the design fails with partitions, so that the row has not passed, whatever its figures.
+    pub has_unfit_design: bool,
 }
 
 impl RowVerdict {
-    const UNKNOWN: RowVerdict =
-        RowVerdict { judgement: Judgement::NoEvidence, missed: Vec::new(), is_recommended: false };
+    const UNKNOWN: RowVerdict = RowVerdict {
+        judgement: Judgement::NoEvidence,
+        missed: Vec::new(),
+        is_recommended: false,
+        has_unfit_design: false,
+    };
 
-    pub(super) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+    pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
         let missed = decision.limits().goal().missed_by(&candidate.runs);
         RowVerdict {
             judgement: candidate.judgement,
+            has_unfit_design: candidate.has_unfit_design,
             missed: MetricDef::ALL.iter().copied().filter(|metric| missed.contains(metric)).collect(),
             is_recommended: decision.recommendation().is_some_and(|answer| answer.best.is(candidate)),
         }
     }
 
     pub fn verdict(&self) -> Verdict {
-        self.judgement.verdict()
+        if self.has_unfit_design { Verdict::Fail } else { self.judgement.verdict() }
     }
 }
 
@@ -87,15 +94,12 @@ impl<'a> Curve<'a> {
     pub(super) fn new(series: Series<'a>, sweep: &'a SweepRuns, range: FitRange) -> Curve<'a> {
         let mut further = sweep.further();
         further.retain(|record| extends(&series, record));
-        let mut rows: Vec<Row<'a>> =
-            series.by_x().into_iter().map(|point| Row::new(point, &series, true, sweep)).collect();
-        let unlisted = Series { records: Vec::new(), ..series.clone() }.with_runs(&further);
-        for point in unlisted.by_x() {
-            if series.at(point.x).next().is_none() {
-                rows.push(Row::new(point, &unlisted, false, sweep));
-            }
+        let measured = series.with_runs(&further);
+        let mut rows = Vec::new();
+        for point in measured.by_x() {
+            let is_listed = series.at(point.x).next().is_some();
+            rows.push(Row::new(point, &measured, is_listed, sweep));
         }
-        rows.sort_by(|a, b| a.point.x.total_cmp(&b.point.x));
         let fits = Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile)));
         Curve { series, rows, fits, further }
     }
@@ -141,9 +145,15 @@ impl<'a> Curve<'a> {
         &self.rows
     }
 
-    /// Iterates over the rows that tables show: the grid's, the recommended ones, and the source as it is written.
+    /// Iterates over the rows that tables show: the grid's, the recommended ones, and the source as it is written. With
+    /// neither a line nor an answer, they show all that was measured.
     pub fn table_rows(&self) -> impl Iterator<Item = &Row<'a>> {
-        self.rows.iter().filter(|row| row.is_listed || row.is_as_written || row.is_recommended())
+        let has_line = self.rows.iter().filter(|row| row.is_listed).count() > 1;
+        let shows_all =
+            !has_line && !self.series.is_unbatched() && !self.rows.iter().any(Row::is_recommended);
+        self.rows
+            .iter()
+            .filter(move |row| shows_all || row.is_listed || row.is_as_written || row.is_recommended())
     }
 
     pub fn fits(&self) -> &Fits {

@@ -6,7 +6,7 @@ use bench_harness::settings::Settings;
 use bench_test::runner::message_storm;
 
 use super::curve::Curve;
-use super::{Candidate, MIN_GAIN, Recommendation, Rejection, Remedy, remedy};
+use super::{Candidate, MIN_GAIN, Partitioned, Recommendation, Rejection, Remedy, remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::Judgement;
@@ -74,6 +74,7 @@ pub struct Decision<'a> {
     rejections: Vec<Rejection<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
+    unfitness: Option<Partitioned<'a>>,
 }
 
 impl<'a> Decision<'a> {
@@ -88,6 +89,7 @@ impl<'a> Decision<'a> {
         let assessed = candidates.iter().map(|candidate| candidate.assessed.clone()).collect();
         let advice = Advice::from_assessed(series, limits, assessed);
         let best = advice.best(Metric::MsgsPerOp);
+        let unfit = candidates.iter().find(|candidate| candidate.has_unfit_design);
         let mut decision = Decision {
             title,
             other_settings,
@@ -102,6 +104,9 @@ impl<'a> Decision<'a> {
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
+            unfitness: unfit
+                .and_then(|unfit| sweep.failure_of_design(unfit.run()))
+                .map(|failed| Partitioned::new(failed, sweep)),
             recommendation: None,
             rejections: Vec::new(),
             candidates,
@@ -130,6 +135,19 @@ impl<'a> Decision<'a> {
     /// Returns the configuration to use.
     pub fn recommendation(&self) -> Option<&Recommendation<'a>> {
         self.recommendation.as_ref()
+    }
+
+    /// Returns a run in which the design has failed with the partitions that the challenge requires.
+    pub fn unfitness(&self) -> Option<&Partitioned<'a>> {
+        self.unfitness.as_ref()
+    }
+
+    /// Returns the most promising configuration, if none passes and that one is too close to a limit to tell.
+    pub fn too_close(&self) -> Option<&Candidate<'a>> {
+        match self.choice() {
+            Choice::Undecided(candidate) if self.obstacle(candidate) == Obstacle::TooClose => Some(candidate),
+            _ => None,
+        }
     }
 
     /// Returns the better configurations that fresh runs did not confirm.
@@ -240,7 +258,9 @@ impl<'a> Decision<'a> {
         let recommended = &self.recommendation()?.best;
         let cheapest = &self.candidates[self.best?];
         let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);
-        let is_explained = self.rejections.iter().any(|rejection| rejection.candidate.is(cheapest));
+        // A search stays below a value that has failed.
+        let is_explained = self.rejections.iter().any(|rejection| rejection.candidate.is(cheapest))
+            || self.candidates.iter().any(|candidate| candidate.failure.is_some());
         (recommended.confirmation.is_some() && is_cheaper && !is_explained && !cheapest.listed.is_empty())
             .then_some(cheapest)
     }
@@ -259,7 +279,7 @@ impl<'a> Decision<'a> {
     /// Returns the msgs/op of the best configuration if it sent as many messages for only [`OPERATIONS_ON_A_MAC`], as
     /// a node that sends on a timer does. Returns `None` unless that misses the limit.
     pub fn miss_on_a_mac(&self) -> Option<f64> {
-        let runs = self.recommendation()?.best.shown_runs();
+        let runs = &self.recommendation()?.best.runs;
         let msgs_per_op = Spread::of(runs.iter().copied().filter_map(msgs_per_op_on_a_mac))?.median;
         (msgs_per_op >= self.limits().msgs_per_op?).then_some(msgs_per_op)
     }
@@ -339,7 +359,7 @@ fn crossing(series: &[Series<'_>], curves: &[Curve<'_>], advice: &Advice) -> Opt
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
 fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
-    if sweep.gaps.abridged == Some(Abridged::NoBatchTimeout) {
+    if matches!(sweep.gaps.abridged, Some(Abridged::NoBatchTimeout | Abridged::OnRequest)) {
         return false;
     }
     let mut planned = sweep.spec.iter().flat_map(|spec| spec.runs().unwrap_or_default());

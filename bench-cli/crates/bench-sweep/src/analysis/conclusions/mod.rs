@@ -39,7 +39,7 @@ use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
 use super::plan::Missing;
-use super::runs::{Design, Failure};
+use super::runs::{Design, Failure, FailureKind};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::record::RunRecord;
 use crate::spec::names::plain_name;
@@ -230,7 +230,26 @@ impl<'a> Conclusions<'a> {
 
     /// Returns where each configuration stands against the Pareto fronts of its scenario.
     pub fn standings(&self) -> &[Standing<'a>] {
-        self.standings.get_or_init(|| pareto::standings(&self.series))
+        self.standings.get_or_init(|| {
+            let series: Vec<Series<'a>> =
+                self.series.iter().map(|series| self.with_failed_attempts(series)).collect();
+            pareto::standings(&series)
+        })
+    }
+
+    /// Adds to `series` the failed attempts at its configurations that are no rows, such as short runs.
+    pub fn with_failed_attempts(&self, series: &Series<'a>) -> Series<'a> {
+        let failures = self
+            .failures
+            .iter()
+            .filter(|failure| failure.kind != FailureKind::NoResult && !failure.attempt.is_row());
+        let mut failed: Vec<&RunRecord> = failures.map(|failure| failure.attempt.record).collect();
+        failed.retain(|failed| {
+            let configuration = failed.run.configuration();
+            series.records.iter().any(|row| row.run.configuration() == configuration)
+                && !series.records.contains(failed)
+        });
+        series.clone().with_runs(&failed)
     }
 
     pub fn effects(&self) -> &[Effects] {

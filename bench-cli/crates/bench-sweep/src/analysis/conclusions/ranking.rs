@@ -3,11 +3,11 @@
 use bench_harness::settings::Settings;
 
 use super::curve::RowVerdict;
-use super::{Candidate, Conclusions, Decision, Scenario, decision, with_partitions};
+use super::{Candidate, Conclusions, Decision, Scenario, decision};
 use crate::analysis::advice::Verdict;
 use crate::analysis::passing::Judge;
 use crate::analysis::series::{NO_BATCHING, has_idle_timer};
-use crate::analysis::{MetricDef, Series};
+use crate::analysis::{MetricDef, Series, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
 
@@ -97,14 +97,7 @@ fn mixes_topologies(field: &[Competitor<'_, '_>]) -> bool {
     field.iter().any(|competitor| competitor.scenario.run().settings.topology != first)
 }
 
-impl<'a> Competitor<'_, 'a> {
-    /// Finds a failure with partitions under the other settings of `run`. No timeout mends that, so any value counts.
-    fn failure_with_partitions(&self, run: &RunSpec) -> Option<&'a RunRecord> {
-        let settings = with_partitions(run)?.settings;
-        let mut failed = self.conclusions.runs().failed_with_partitions().map(|attempt| attempt.record);
-        failed.find(|record| record.run.settings == settings && record.run.parameters == run.parameters)
-    }
-
+impl Competitor<'_, '_> {
     /// Names one of its configurations, with the topology if others in the `field` have another.
     fn name(&self, configuration: String, field: &[Competitor<'_, '_>]) -> String {
         if mixes_topologies(field) {
@@ -123,19 +116,28 @@ fn answer_entry<'a>(
 ) -> Option<Entry<'a>> {
     let decision = &competitor.scenario.decisions()[index];
     let recommendation = decision.recommendation();
-    let candidate = recommendation.map(|answer| &answer.best).or_else(|| closest(decision))?;
-    let failed = competitor.failure_with_partitions(candidate.run());
+    let candidate = standing(decision, competitor.conclusions.runs())?;
+    let failed = competitor.conclusions.runs().failure_of_design(candidate.run());
     let is_unbatched = decision.as_it_is().is_some() || has_idle_timer(&candidate.runs);
     let configuration =
         if is_unbatched { NO_BATCHING.to_owned() } else { candidate.assessed.configuration() };
     Some(Entry {
         sweep: competitor.sweep,
         name: competitor.name(configuration, field),
-        runs: candidate.shown_runs().to_vec(),
+        runs: candidate.runs.clone(),
         verdict: Some(RowVerdict::new(candidate, decision)),
         partitioned: failed.or_else(|| Some(recommendation?.partitioned.as_ref()?.record)),
-        has_failed_elsewhere: failed.is_some() && !decision.limits().challenge().is_empty(),
+        has_failed_elsewhere: candidate.has_unfit_design,
     })
+}
+
+/// Returns the configuration that stands for a design: its answer, or else the source as it is written, or else the
+/// one that comes closest.
+pub(crate) fn standing<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
+    let answer = decision.recommendation().map(|answer| &answer.best);
+    let closest = closest(decision);
+    let written = decision.candidates().iter().find(|candidate| sweep.is_as_written(candidate.run()));
+    answer.or(closest.filter(|closest| closest.judgement.is_within_limits())).or(written).or(closest)
 }
 
 /// Finds the candidate with the best judgement, and then with the fewest messages or the smallest miss.

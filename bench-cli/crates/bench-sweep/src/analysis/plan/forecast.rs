@@ -4,12 +4,14 @@ use bench_harness::settings::Topology;
 use bench_test::causes::Habit;
 use bench_test::runner::message_storm;
 
+use super::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
 use super::listed::missing_rows;
 use super::search::Search;
 use super::steps::Planner;
 use super::wave::at_timeouts;
-use super::{Abridged, Batch, Halt, Wave};
+use super::{Batch, Halt, Wave};
+use crate::analysis::passing::Judge;
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
@@ -24,9 +26,6 @@ pub(super) const LINE_TIMEOUTS: usize = LINE.len();
 /// The runs at each of them. With single runs, a slope's margin is many times the slope.
 pub(super) const LINE_RUNS: u32 = 2;
 
-pub(super) const TREE_RUNS: u32 = 2;
-/// If the first timeout on the tree misses the limits, a shorter one is tried.
-const MAX_TREE_TIMEOUTS: usize = 2;
 /// A tree has fewer hops than the topologies that it replaces, and so allows a longer timeout.
 const TREE_FACTOR: f64 = 1.3;
 
@@ -108,7 +107,7 @@ impl<'a> Planner<'a> {
         match (self.conclude(Design::OWN), self.look) {
             (Some(conclusions), _) => conclusions.decisions().any(|(_, decision)| decision.needs_batching()),
             (None, Some(look)) => {
-                self.question.limits.iter().any(|limits| only_lacks_batching(look.record, limits))
+                self.question.limits.iter().any(|limits| only_lacks_batching(&look, limits))
             }
             (None, None) => false,
         }
@@ -121,7 +120,7 @@ impl<'a> Planner<'a> {
             // Replies wait in the batcher too, so a short timer would retry even more.
             Aim::TooCostly(ms) if found.line.delays_nothing() => Some(ms),
             Aim::TooCostly(_) => {
-                self.look.filter(|look| only_lacks_batching(look.record, limits))?.record.batch_timeout_ms()
+                self.look.filter(|look| only_lacks_batching(look, limits))?.record.batch_timeout_ms()
             }
             Aim::Roomy(_) | Aim::Squeezed(_) | Aim::TooSlow => None,
         })
@@ -135,16 +134,19 @@ impl<'a> Planner<'a> {
         attempts.retain(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Partitions);
         // Later rows must not add a forecast to an answer that has been announced.
         attempts.retain(|attempt| !self.begins_with_answer() || attempt.purpose != Purpose::Grid);
-        let runs: Vec<&RunRecord> = attempts.iter().map(|attempt| attempt.record).collect();
+        let runs: Vec<Sample<'_>> = attempts
+            .iter()
+            .map(|attempt| Sample { record: attempt.record, length: attempt.length })
+            .collect();
         let mut missed = self.question.limits.iter();
-        let limits = missed.rfind(|limits| !runs.iter().any(|record| limits.are_met_by(record)))?;
-        let suitable = runs.iter().filter(|record| {
-            let causes = record.causes();
+        let limits = missed.rfind(|limits| !runs.iter().any(|run| limits.are_met_by(run.record)))?;
+        let suitable = runs.iter().filter(|run| {
+            let causes = run.record.causes();
             causes.of(Habit::SendsOneByOne).is_some()
-                && !causes.0.iter().any(|cause| cause.habit.is_bug())
-                && only_lacks_batching(record, limits)
+                && causes.bug().is_none()
+                && only_lacks_batching(run, limits)
         });
-        suitable.filter_map(|record| record.batch_timeout_ms()).min().filter(|_| self.question.is_one_line())
+        suitable.filter_map(|run| run.record.batch_timeout_ms()).min().filter(|_| self.question.is_one_line())
     }
 
     /// Measures the forecast at the timeouts of its line, after its answer is known.
@@ -216,7 +218,7 @@ impl<'a> Planner<'a> {
         let freedom = self.question.freedom;
         let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.skips_rest;
         let design = if self.batched.is_some() { Design::BATCHER } else { Design::OWN };
-        (is_wanted && self.abridged != Some(Abridged::Fails) && !self.has_hopeless_bug()).then_some(design)
+        (is_wanted && !self.has_hopeless_bug()).then_some(design)
     }
 
     /// Finds a good timeout on `tree4` within the last of the limits, if the node follows a deeper topology.
@@ -234,26 +236,28 @@ impl<'a> Planner<'a> {
         run.settings.topology = Topology::Tree4;
         let spec = self.batched.as_ref().unwrap_or(&self.question.spec);
         let mut spec = Batch::like(base, Purpose::Grid, spec, vec![run])?.spec;
-        spec.grid.repetitions = TREE_RUNS;
+        spec.grid.repetitions = FRESH_RUNS;
         let search = Search::new(self.sweep, base.on_tree(), spec, *decision.limits())?;
+        // An earlier command may have started from another answer.
+        if !conclusions.runs().searched.is_empty() && search.samples(&[Purpose::Grid]).len() > 1 {
+            return Ok(());
+        }
         let Some(start_ms) = start.batch_timeout_ms() else {
             return runs_on_tree(&search, &search.spec).map(drop);
         };
-        // An earlier command may have started from another answer.
-        let rows = search.samples(&[Purpose::Grid]);
-        if !conclusions.runs().searched.is_empty()
-            && rows.iter().any(|row| row.record.run.repetition >= TREE_RUNS)
-        {
-            return Ok(());
-        }
         let mut known = search.probe(Vec::new(), TREE_FACTOR * start_ms as f64)?;
-        for _ in 0..MAX_TREE_TIMEOUTS {
-            let ms = search.aim(&Line::new(&known, &search.limits)).timeout_ms().unwrap_or(start_ms);
-            let runs = runs_on_tree(&search, &at_timeouts(&search.spec, &[ms], TREE_RUNS))?;
-            if runs.iter().all(|sample| sample.is_within(&search.limits)) {
+        for _ in 0..MAX_CHECKS {
+            let aim = search.aim(&Line::new(&known, &search.limits));
+            let ms = aim.timeout_ms().unwrap_or(start_ms);
+            let fresh = runs_on_tree(&search, &at_timeouts(&search.spec, &[ms], FRESH_RUNS))?;
+            known.extend(&fresh);
+            let room = search.room(ms, &Line::new(&known, &search.limits));
+            let fresh: Vec<RunRecord> = fresh.iter().map(|sample| sample.record.clone()).collect();
+            if !matches!(aim, Aim::Roomy(_))
+                || rule(&fresh, room, &search.limits, &Judge::default()) != Ruling::Rejected
+            {
                 break;
             }
-            known.extend(runs);
         }
         Ok(())
     }
@@ -273,10 +277,11 @@ fn runs_on_tree<'a>(search: &Search<'a>, spec: &SweepSpec) -> Result<Vec<Sample<
 }
 
 /// Returns whether a run misses the limit on messages and no other, and is no storm, which batching would only hide.
-fn only_lacks_batching(record: &RunRecord, limits: &Limits) -> bool {
-    let missed = limits.goal().missed_by(&[record]);
+fn only_lacks_batching(sample: &Sample<'_>, limits: &Limits) -> bool {
+    let record = sample.record;
+    let missed = sample.missed(limits, 1.0);
     let most = message_storm::most_per_operation(record.settings().node_count) as f64;
     missed.contains(&MetricDef::MSGS_PER_OP)
-        && !missed.iter().any(|metric| metric.is_latency() && !record.is_late())
+        && !missed.iter().any(|metric| metric.is_latency())
         && record.msgs_per_op().is_some_and(|messages| messages <= most)
 }

@@ -16,7 +16,7 @@ use crate::stats::ceiling::{SlowGroup, allow_for_unseen_groups};
 pub(crate) const ROOM_FOR_MAELSTROM: f64 = 0.05;
 
 /// The load to aim for. The rest is for the error of the estimate, so that the first check usually confirms.
-const AIMED_LOAD: f64 = 0.97;
+pub(crate) const AIMED_LOAD: f64 = 0.97;
 
 /// The load up to which a timeout is checked if none has room. A ceiling lies about this far above the mean.
 const MAX_SQUEEZED_LOAD: f64 = 1.06;
@@ -66,12 +66,11 @@ pub(super) enum Aim {
 pub(super) struct Line {
     /// By ascending timeout.
     pub points: Vec<Point>,
-    /// The shortest timeout at which a short run ended before its values had arrived.
-    pub unfinished_ms: Option<f64>,
+
     /// The timeouts at which the node has failed.
     pub failed_ms: Vec<f64>,
-    /// The shortest timeout at which a run has [spoiled the forecast](Sample::spoils_forecast).
-    spoiled_ms: Option<f64>,
+    /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast) or lost values.
+    pub ceiling_ms: f64,
 }
 
 impl Aim {
@@ -83,12 +82,24 @@ impl Aim {
     }
 }
 
-impl Sample<'_> {
-    /// Returns whether a run of full length would have been correct and within `limits`.
-    pub(super) fn is_within(&self, limits: &Limits) -> bool {
-        let mut bounds = limits.goal().bounds.into_iter();
-        self.record.is_ok()
-            && bounds.all(|(metric, limit)| self.value(metric).is_some_and(|value| value < limit))
+impl<'a> Sample<'a> {
+    pub(super) fn whole(record: &'a RunRecord) -> Sample<'a> {
+        Sample { record, length: None }
+    }
+
+    pub(super) fn is_storm(&self) -> bool {
+        self.record.storm().is_some()
+    }
+
+    /// Lists the metrics in which a whole run would reach `factor` times its limit. A late run misses no latency.
+    pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<&'static MetricDef> {
+        let mut bounds = limits.goal().bounds;
+        bounds.retain(|(metric, limit)| self.value(metric).is_some_and(|value| value >= factor * limit));
+        bounds
+            .into_iter()
+            .map(|(metric, _)| metric)
+            .filter(|metric| !(metric.is_latency() && self.record.is_late()))
+            .collect()
     }
 
     /// Returns whether this short run shows that a forecast is not worth its runs: the node's clients wait for the batcher,
@@ -113,8 +124,12 @@ impl Sample<'_> {
         let Some(short) = self.length else { return Some(value) };
         let full = Length::of(self.record.settings());
         if !metric.is_latency() {
-            // A timer also ticks in the recovery, which Maelstrom cannot shorten. Assume the best.
-            return Some(value * (full.stretch() / short.stretch()).min(1.0));
+            if self.record.run.engine == EngineKind::Maelstrom {
+                // It does not say how many messages the recovery had, so assume the best: those of a steady timer.
+                return Some(value * (full.stretch() / short.stretch()).min(1.0));
+            }
+            let stretch = full.operations.div_duration_f64(short.operations);
+            return Some(value * self.record.cost_factor_of_longer_run(stretch).unwrap_or(1.0));
         }
         // Reads end with the operations, so the values of the last `median` look faster than they are. That lowers the
         // median of published nodes by about a quarter of their share.
@@ -127,17 +142,14 @@ impl Sample<'_> {
 impl Line {
     pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
         let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
-        let mut line =
-            Line { points: Vec::new(), unfinished_ms: None, failed_ms: Vec::new(), spoiled_ms: None };
+        let mut line = Line { points: Vec::new(), failed_ms: Vec::new(), ceiling_ms: f64::INFINITY };
         for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
             if sample.spoils_forecast() {
-                line.spoiled_ms = Some(line.spoiled_ms.unwrap_or(f64::INFINITY).min(ms as f64));
+                line.ceiling_ms = line.ceiling_ms.min(ms as f64 / MIN_BASE);
             }
             if sample.record.is_ok() {
                 by_timeout.entry(ms).or_default().push(sample);
-            } else if sample.length.is_some() && sample.record.has_lost_values() {
-                line.unfinished_ms = Some(line.unfinished_ms.map_or(ms as f64, |other| other.min(ms as f64)));
             } else {
                 line.failed_ms.push(ms as f64);
             }
@@ -162,18 +174,8 @@ impl Line {
             }
         }
         line.points.retain(|point| point.latency.is_finite() && point.cost.is_finite());
-        // A longer timeout was fast enough, so time was not the reason.
-        if let Some(ms) = line
-            .unfinished_ms
-            .take_if(|ms| line.points.iter().any(|point| point.ms >= *ms && point.latency < 1.0))
-        {
-            line.failed_ms.push(ms);
-        }
-        line
-    }
 
-    pub(super) fn at(&self, ms: u64) -> Option<&Point> {
-        self.points.iter().find(|point| point.ms == ms as f64)
+        line
     }
 
     /// Finds the best timeout from `shortest_ms` to `longest_ms`.
@@ -181,7 +183,7 @@ impl Line {
         let Some(fastest) = self.points.iter().min_by(|a, b| a.latency.total_cmp(&b.latency)) else {
             return Aim::TooSlow;
         };
-        if self.spoiled_ms.is_some_and(|ms| ms <= self.points[0].ms) {
+        if self.ceiling_ms <= self.points[0].ms / MIN_BASE {
             return Aim::TooSlow;
         }
         let possible = |load: f64| {
@@ -196,9 +198,12 @@ impl Line {
         if let Some(ms) = roomy.filter(|ms| self.cost_at(*ms as f64) < 1.0) {
             return Aim::Roomy(ms);
         }
-        let load = |ms: &u64| self.latency_at(*ms as f64).max(self.cost_at(*ms as f64));
-        match (possible(MAX_SQUEEZED_LOAD).min_by(|a, b| load(a).total_cmp(&load(b))), roomy) {
-            (Some(ms), _) if load(&ms) <= MAX_SQUEEZED_LOAD => Aim::Squeezed(ms),
+
+        match (
+            possible(MAX_SQUEEZED_LOAD).min_by(|a, b| self.load_at(*a).total_cmp(&self.load_at(*b))),
+            roomy,
+        ) {
+            (Some(ms), _) if self.load_at(ms) <= MAX_SQUEEZED_LOAD => Aim::Squeezed(ms),
             (_, Some(ms)) => Aim::TooCostly(ms),
             (_, None) => Aim::TooSlow,
         }
@@ -211,12 +216,7 @@ impl Line {
         let too_slow =
             self.points.iter().filter(|point| point.ms >= fastest.ms && point.latency > load.max(1.0));
         let below_slow = too_slow.map(|point| point.ms * load / point.latency);
-        let below_unfinished = self.unfinished_ms.map(|ms| ms / MIN_BASE);
-        below_slow
-            .chain(below_unfinished)
-            .chain(self.spoiled_ms.map(|ms| ms / MIN_BASE))
-            .chain(self.below_failures())
-            .fold(reach, f64::min)
+        below_slow.chain(self.below_failures()).fold(reach.min(self.ceiling_ms), f64::min)
     }
 
     /// Returns the timeout halfway to the failures, if the node fails at several beyond all that were correct.
@@ -231,6 +231,10 @@ impl Line {
 
     fn is_near_failure(&self, ms: f64) -> bool {
         self.failed_ms.iter().any(|failed| (failed / FAILURE_RADIUS..=failed * FAILURE_RADIUS).contains(&ms))
+    }
+
+    pub(super) fn load_at(&self, ms: u64) -> f64 {
+        self.latency_at(ms as f64).max(self.cost_at(ms as f64))
     }
 
     fn latency_at(&self, ms: f64) -> f64 {
@@ -299,9 +303,7 @@ impl Line {
         let [first, .., last] = &self.points[..] else { return false };
         // Long timeouts need a smaller ratio: waiting half of their difference would already double the median.
         let is_wide = last.ms >= MIN_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
-        self.unfinished_ms.is_none()
-            && is_wide
-            && last.median_ms - first.median_ms < MAX_SLOPE * (last.ms - first.ms)
+        is_wide && last.median_ms - first.median_ms < MAX_SLOPE * (last.ms - first.ms)
     }
 }
 
@@ -330,15 +332,10 @@ fn ceilings(metric: &MetricDef, timeouts: &[f64], groups: &[Vec<Sample<'_>>]) ->
     let values: Vec<Vec<f64>> =
         groups.iter().map(|group| group.iter().filter_map(|sample| sample.value(metric)).collect()).collect();
     let slow = SlowGroup::of_each(&values);
-    let mut ceilings = Vec::new();
-    for (group, samples) in slow.iter().zip(groups) {
-        ceilings.push(match group {
-            None => f64::INFINITY,
-            // The messages of a short run are too high by about the usual margin.
-            Some(group) if samples[0].length.is_some() && !metric.is_latency() => group.level(),
-            Some(group) => group.ceiling(slow.iter().flatten(), room),
-        });
-    }
+    let mut ceilings: Vec<f64> = slow
+        .iter()
+        .map(|group| group.as_ref().map_or(f64::INFINITY, |group| group.ceiling(slow.iter().flatten(), room)))
+        .collect();
     if metric.is_latency() {
         let line: Vec<(usize, f64)> = timeouts.iter().copied().enumerate().collect();
         allow_for_unseen_groups(&line, &slow, &mut ceilings);

@@ -5,9 +5,9 @@ use std::collections::HashSet;
 use bench_test::options::list::Choice;
 
 use super::steps::Planner;
-use super::{Abridged, Batch, Halt, Question, Wave};
+use super::{Batch, Halt, Question, Wave};
+use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
-use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -27,6 +27,11 @@ impl<'a> Planner<'a> {
         run.batch_timeout.is_none() || self.question.is_as_written(run)
     }
 
+    /// Returns whether a whole run of the node as it is written would take minutes, and the user has not asked for it.
+    pub(super) fn is_storm_as_written(&self) -> bool {
+        self.question.freedom.of_runs && self.look.is_some_and(|look| look.is_storm())
+    }
+
     /// Returns the listed runs that are wanted and have not been made.
     pub(super) fn missing_listed(&self) -> anyhow::Result<Vec<RunSpec>> {
         if !self.question.is_listed {
@@ -34,8 +39,8 @@ impl<'a> Planner<'a> {
         }
         match (self.abridged, self.row_as_written()) {
             (None, _) => missing_rows(self.sweep, &self.question.spec),
-            (Some(_), Some(_)) => Ok(Vec::new()),
-            (Some(_), None) => Ok(Vec::from_iter(self.run_as_written()?)),
+            (Some(_), None) if !self.is_storm_as_written() => Ok(Vec::from_iter(self.run_as_written()?)),
+            (Some(_), _) => Ok(Vec::new()),
         }
     }
 
@@ -44,30 +49,25 @@ impl<'a> Planner<'a> {
         if runs.is_empty() { Ok(()) } else { Err(Halt::Run(Wave::new("", self.rows(runs)))) }
     }
 
-    fn rows(&self, runs: Vec<RunSpec>) -> Batch {
-        let is_lost = matches!(self.abridged, Some(Abridged::ClearMiss | Abridged::NoBatchTimeout));
-        let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs);
-        Batch { max_messages: self.max_messages().filter(|_| is_lost), ..batch }
+    pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
+        Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs)
     }
 
     /// Halts until `sweep.csv` has a row, without which no other command can read the sweep.
     pub(super) fn first_row(&self) -> Result<(), Halt> {
-        self.cheap_row()?.map_or(Ok(()), |batch| Err(Halt::Run(Wave::new("", batch))))
+        self.cheap_row(false)?.map_or(Ok(()), |batch| Err(Halt::Run(Wave::new("", batch))))
     }
 
-    /// Returns a listed run if there is no row yet: the node as it is written, unless that would take long.
-    pub(super) fn cheap_row(&self) -> anyhow::Result<Option<Batch>> {
+    /// Returns a listed run if there is no row yet: the node as it is written, unless that would hold up a check.
+    pub(super) fn cheap_row(&self, is_checking: bool) -> anyhow::Result<Option<Batch>> {
         if !self.sweep.grid().is_empty() {
             return Ok(None);
         }
-        let messages = self.look.and_then(|look| MetricDef::MSGS_PER_OP.of(look.record));
-        let is_heavy =
-            self.question.limits.iter().any(|limits| {
-                messages.zip(limits.msgs_per_op).is_some_and(|(sent, limit)| sent > 2.0 * limit)
-            });
+        let is_slow =
+            self.is_storm_as_written() || is_checking && self.abridged.is_none() && self.look_exceeds(2.0);
         let mut runs = self.question.spec.runs()?;
         runs.retain(|run| run.repetition == 1);
-        let written = self.run_as_written()?.filter(|_| !is_heavy || self.abridged.is_some());
+        let written = if is_slow { None } else { self.run_as_written()? };
         Ok(written.or_else(|| runs.get(runs.len() / 2).cloned()).map(|run| self.rows(vec![run])))
     }
 

@@ -17,11 +17,13 @@
 //! | `listed` | the rows of `sweep.csv` |
 //! | `partitions` | the run with partitions |
 //! | `search` | the probes and the checks along one line |
+//! | `check` | whether fresh runs confirm a value |
 //! | `line` | which timeout the runs so far point to |
 //! | `short_runs` | how long a look and a probe last |
 //! | `forecast` | the runs with a batcher and on `tree4` |
 //! | `outlook` | what is expected after the next wave |
 
+pub(crate) mod check;
 mod forecast;
 mod line;
 mod listed;
@@ -42,12 +44,13 @@ use bench_test::options::value::Value;
 use serde::{Deserialize, Serialize};
 
 pub use self::forecast::TIMER;
-pub(crate) use self::line::{ROOM_FOR_MAELSTROM, timeout_step};
+pub(crate) use self::line::{AIMED_LOAD, ROOM_FOR_MAELSTROM, timeout_step};
 pub use self::outlook::Missing;
 pub(crate) use self::search::has_lost;
 use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
+use super::conclusions::is_tried_with_partitions;
 use super::runs::{Confirmation, Design};
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -69,6 +72,8 @@ pub struct Question {
     pub batched: Option<SweepSpec>,
     /// Whether a node that fails as it is written ends the sweep.
     pub ends_at_failure: bool,
+    /// The answer of the version before, within the last of the limits. The first probes lie around it.
+    pub earlier_answer_ms: Option<u64>,
 }
 
 /// What the user has left for the sweep to choose.
@@ -77,7 +82,7 @@ pub struct Question {
 pub struct Freedom {
     /// `--batch-timeout` was left out, so the search may go beyond the default timeouts.
     pub of_timeouts: bool,
-    /// `--runs` was left out.
+    /// `--runs`, `--batch-timeout` and `--fail-if` were left out, so listed runs may be skipped.
     pub of_runs: bool,
     /// `--topology` was left out.
     pub of_topology: bool,
@@ -106,6 +111,13 @@ pub struct Plan {
     pub searched: Vec<Design>,
 }
 
+impl Plan {
+    /// Returns the number of runs that are expected from now on.
+    pub fn runs_left(&self) -> usize {
+        self.wave.iter().flat_map(Wave::runs).count() + self.runs_after
+    }
+}
+
 /// Why a sweep does not make all its listed runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -118,6 +130,8 @@ pub enum Abridged {
     ClearMiss,
     /// The constant delays no value, and no value of it reaches the limits.
     NoBatchTimeout,
+    /// The node sends so many messages that its first run was stopped.
+    Storm,
 }
 
 /// The checks that confirm a value of one design within one set of limits.
@@ -155,7 +169,10 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Plan> {
         let mut planner = Planner::new(question, &attempts);
         let wave = match planner.walk() {
             Ok(()) => None,
-            Err(Halt::Run(wave)) => Some(wave),
+            Err(Halt::Run(mut wave)) => {
+                planner.add_further_runs(&mut wave)?;
+                Some(wave)
+            }
             Err(Halt::Invalid(error)) => return Err(error),
             Err(Halt::Revise(revision)) => {
                 attempts.to_mut().revise(&revision);
@@ -178,6 +195,12 @@ impl Question {
     /// Returns whether the runs are of a user's node, and differ at most in their timeouts.
     pub fn is_one_line(&self) -> bool {
         self.spec.node != Node::Bundled && varies_only_timeout(&self.spec)
+    }
+
+    /// Returns whether the sweep may have other runs than its listed ones.
+    pub fn has_follow_up(&self) -> bool {
+        let Question { spec, can_search, batched, limits, .. } = self;
+        !limits.is_empty() && (*can_search || batched.is_some() || is_tried_with_partitions(spec))
     }
 
     pub fn is_as_written(&self, run: &RunSpec) -> bool {
@@ -209,6 +232,7 @@ impl Question {
             can_search: attempts.tuned.is_none() && (attempts.patch_base.is_some() || spec.has_batcher()),
             batched,
             ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
+            earlier_answer_ms: attempts.earlier_answer_ms,
             spec,
         })
     }

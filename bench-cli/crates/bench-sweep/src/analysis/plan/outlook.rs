@@ -1,7 +1,7 @@
 //! What is expected after the next wave: the steps that an unfinished sweep lacks, and how many runs they take.
 
-use super::forecast::{LINE_RUNS, LINE_TIMEOUTS, TREE_RUNS};
-use super::search::FRESH_RUNS;
+use super::check::FRESH_RUNS;
+use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
 use super::{Batch, Plan, Question, Wave, plan};
 use crate::analysis::SweepRuns;
@@ -32,6 +32,7 @@ impl Missing {
         let question = Question::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
         let mut missing = match (gaps.search, question.and_then(|question| plan(&question, sweep).ok())) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
+            (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
             _ if gaps.grid.is_some() => Vec::from_iter(gaps.grid.map(Missing::Listed)),
             (Some(Searcher::Sweep), _) => vec![Missing::Rest],
@@ -40,6 +41,17 @@ impl Missing {
         missing.extend(gaps.confirm.map(Missing::Confirm));
         missing
     }
+}
+
+/// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
+fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Plan) -> bool {
+    let bounds = |limits: &Limits| limits.goal().bounds;
+    let has_same_limits =
+        sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
+    // Releases that store their freedom also store whether runs are to come.
+    let has_ended = sweep.freedom.is_some()
+        || plan.missing == [Missing::Partitions] && sweep.has_run_with_partitions() && limits.len() == 1;
+    has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()
 }
 
 impl Planner<'_> {
@@ -60,7 +72,7 @@ impl Planner<'_> {
             missing,
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),
             revisions: Vec::new(),
-            has_follow_up: self.has_follow_up(),
+            has_follow_up: self.question.has_follow_up(),
             is_answered: self.is_answered,
             abridged: self.abridged,
             searched: self.searched,
@@ -82,10 +94,14 @@ impl Planner<'_> {
     }
 
     fn listed_step(&self) -> (Missing, usize) {
-        let left = self.missing_listed().map_or(0, |runs| runs.len());
+        let mut left = self.missing_listed().map_or(0, |runs| runs.len());
         let done = self.sweep.grid().len();
+        let is_skipped = self.question.freedom.skips_rest && self.begins_with_answer() && self.has_timeouts();
+        if is_skipped {
+            left = usize::from(self.row_as_written().is_none());
+        }
         // The stored grid may have runs that no command has asked for.
-        let count = self.sweep.gaps.grid.filter(|_| self.abridged.is_none());
+        let count = if is_skipped || self.abridged.is_some() { None } else { self.sweep.gaps.grid };
         (Missing::Listed(count.unwrap_or(RunCount { done, planned: done + left })), left)
     }
 
@@ -110,7 +126,7 @@ impl Planner<'_> {
             batch.purpose == Purpose::Grid && batch.design == Design::OWN
         }));
         if left > 0 {
-            steps.push((listed, if freedom.skips_rest && self.begins_with_answer() { 1 } else { left }));
+            steps.push((listed, left));
         }
         let has_line = runs_in_wave(|batch| {
             batch.design.tree4 || batch.design.batcher && batch.purpose == Purpose::Grid
@@ -130,7 +146,7 @@ impl Planner<'_> {
         if self.expects_tree()
             && runs_in_wave(|batch| batch.design.tree4 && batch.purpose == Purpose::Grid) == 0
         {
-            steps.push((Missing::Tree, TREE_RUNS as usize));
+            steps.push((Missing::Tree, FRESH_RUNS as usize));
         }
         steps
     }
@@ -139,7 +155,7 @@ impl Planner<'_> {
         let attempts = self.sweep.attempts();
         let first = attempts.iter().map(|attempt| attempt.record).find(|record| record.is_ok());
         self.design_for_tree().is_some()
-            && self.has_follow_up()
+            && self.question.has_follow_up()
             && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
     }
 }

@@ -1,44 +1,65 @@
 //! The run with partitions that an answer to 3d or 3e needs.
 
 use super::steps::Planner;
-use super::{Batch, Halt, Wave};
+use super::{Batch, Halt, Question, Wave};
 use crate::analysis::Conclusions;
 use crate::analysis::conclusions::{is_tried_with_partitions, with_partitions};
 use crate::analysis::runs::{Design, Purpose};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 impl Planner<'_> {
-    /// Fills the wave of a check with the runs that the answer needs too, which saves a round.
-    pub(super) fn with_further_runs(&self, halt: Halt) -> Halt {
-        let Halt::Run(mut wave) = halt else { return halt };
-        let Some(check) = wave.batches.iter().find(|batch| batch.purpose == Purpose::Check) else {
-            return Halt::Run(wave);
-        };
-        let spec = SweepSpec {
-            seed: self.question.spec.seed,
-            limits: self.question.spec.limits.clone(),
-            ..check.spec.clone()
-        };
-        let partitioned = self.missing_partitions(check.design, &spec, &check.runs[0], &check.spec.limits[0]);
-        let partitions = partitioned
-            .map(|run| Batch::like(check.design, Purpose::Partitions, &spec, vec![run]))
-            .transpose();
-        match (partitions, self.cheap_row()) {
-            (Ok(partitions), Ok(row)) => wave.batches.extend(partitions.into_iter().chain(row)),
-            (Err(error), _) | (_, Err(error)) => return Halt::Invalid(error),
+    /// Fills a wave of whole runs with those that the answer needs too, which saves a round.
+    pub(super) fn add_further_runs(&self, wave: &mut Wave) -> anyhow::Result<()> {
+        let Batch { design, purpose, spec, runs, .. } = wave.batches[0].clone();
+        if purpose == Purpose::Check
+            && let Some(run) = self.missing_partitions(design, &runs[0], &spec.limits[0])
+        {
+            let spec = SweepSpec {
+                seed: self.question.spec.seed,
+                limits: self.question.spec.limits.clone(),
+                ..spec
+            };
+            wave.batches.push(Batch::like(design, Purpose::Partitions, &spec, vec![run])?);
         }
-        Halt::Run(wave)
+        if matches!(purpose, Purpose::Check | Purpose::Search) {
+            wave.batches.extend(self.cheap_row(purpose == Purpose::Check)?);
+        }
+        Ok(())
+    }
+
+    /// Gives the source, as it is written, the partitions in which another value has failed, or may have been lucky.
+    pub(super) fn blame(&self) -> Result<(), Halt> {
+        let Question { spec, written, can_search, .. } = self.question;
+        let failed = self.sweep.failed_with_partitions().next();
+        let is_under_way = self.sweep.freedom.is_some() && self.sweep.searched.is_empty();
+        let Some(doubtful) = failed.or_else(|| self.sweep.slower_than_partitions().filter(|_| is_under_way))
+        else {
+            return Ok(());
+        };
+        let RunSpec { settings, seed, .. } = &doubtful.record.run;
+        let measured = self.sweep.as_written().into_iter().map(|record| record.run.clone());
+        let mut runs = measured.chain(self.run_as_written()?).filter_map(|run| with_partitions(&run));
+        match runs.find(|run| run.settings == *settings) {
+            Some(run) if *can_search && !written.is_empty() && self.sweep.partitioned(&run).is_none() => {
+                let batch = Batch::like(
+                    Design::OWN,
+                    Purpose::Partitions,
+                    spec,
+                    vec![RunSpec { seed: *seed, ..run }],
+                )?;
+                Err(Halt::Run(Wave::new("check: as it is written, with partitions", batch)))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Runs the answers to 3d and 3e with partitions, since both challenges build on 3c.
     pub(super) fn partitions(&self, design: Design, spec: &SweepSpec) -> Result<(), Halt> {
         let mut runs = Vec::new();
         for (_, decision) in self.conclude(design).iter().flat_map(Conclusions::decisions) {
-            let answer = decision
-                .recommendation()
-                .filter(|answer| answer.confirmation.is_some() || !self.awaits_grid(design));
-            let run = answer
-                .and_then(|answer| self.missing_partitions(design, spec, answer.run(), decision.limits()));
+            let best = decision.recommendation().map(|answer| &answer.best).or(decision.too_close());
+            let best = best.filter(|best| best.confirmation.is_some() || !self.awaits_grid(design));
+            let run = best.and_then(|best| self.missing_partitions(design, best.run(), decision.limits()));
             runs.extend(run.filter(|run| !runs.contains(run)));
         }
         if runs.is_empty() {
@@ -55,16 +76,12 @@ impl Planner<'_> {
     }
 
     /// Returns the run with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.
-    fn missing_partitions(
-        &self,
-        design: Design,
-        spec: &SweepSpec,
-        run: &RunSpec,
-        limits: &Limits,
-    ) -> Option<RunSpec> {
+    fn missing_partitions(&self, design: Design, run: &RunSpec, limits: &Limits) -> Option<RunSpec> {
         let is_needed = !limits.challenge().is_empty() && is_tried_with_partitions(&self.question.spec);
         let mut run = with_partitions(run).filter(|_| is_needed)?;
-        run.seed = run.engine.takes_seed().then(|| run.seed_from(spec.seed));
-        self.sweep.of_design(design).and_then(|runs| runs.partitioned(&run)).is_none().then_some(run)
+        run.repetition =
+            self.sweep.of_design(design).map_or(Some(1), |runs| runs.next_with_partitions(&run))?;
+        run.seed = run.engine.takes_seed().then(|| run.seed_from(self.question.spec.seed));
+        Some(run)
     }
 }

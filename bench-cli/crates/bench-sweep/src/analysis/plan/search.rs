@@ -2,30 +2,25 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_test::causes::Habit;
 use bench_test::options::engine::EngineKind;
 
+use super::check::{FRESH_RUNS, MAX_CHECKS, Room, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
-use super::short_runs::{ShortRun, saves_time};
+use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::wave::at_timeouts;
 use super::{Batch, Halt, Revision, Wave};
-use crate::analysis::advice::{Verdict, assess};
+
+use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
-use crate::analysis::passing::{Judge, Judgement, NextRun};
-use crate::analysis::runs::{Attempt, Check, Design, FailureKind, Length, Purpose};
-use crate::analysis::{Series, SweepRuns};
+use crate::analysis::passing::{Judge, NextRun};
+use crate::analysis::runs::{Attempt, Check, Design, FailureKind, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
-pub(super) const FRESH_RUNS: u32 = 4;
-/// Without room below the limits, a prediction interval decides, and needs more runs.
-const MAX_FRESH_RUNS: u32 = 12;
-const MAX_CHECKS: usize = 5;
 /// A node that has failed so many checks has a bug, which no timeout mends.
 const MAX_FAILED_CHECKS: usize = 2;
 const MAX_PROBE_WAVES: usize = 3;
-
-/// The share of the messages that another check must be expected to save.
-const MIN_GAIN_OF_CHECK: f64 = 0.06;
 
 /// The runs of one design that differ only in their timeout, and the limits within which the best is wanted.
 pub(super) struct Search<'a> {
@@ -41,8 +36,6 @@ pub(super) struct Search<'a> {
     pub written_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,
-    /// The number of messages at which a probe is cut short.
-    pub max_messages: Option<u64>,
 }
 
 /// How a search has ended.
@@ -61,7 +54,7 @@ impl<'a> Search<'a> {
         limits: Limits,
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
-        Ok(Search { sweep, design, spec, run, limits, written_ms: None, range_ms: None, max_messages: None })
+        Ok(Search { sweep, design, spec, run, limits, written_ms: None, range_ms: None })
     }
 
     fn has(&self, run: &RunSpec) -> bool {
@@ -80,7 +73,7 @@ impl<'a> Search<'a> {
     pub(super) fn short_sample(&self, short: &RunSpec) -> Option<Sample<'a>> {
         self.samples(&[Purpose::Probe]).into_iter().find(|sample| {
             sample.record.run.batch_timeout == short.batch_timeout
-                && sample.length == Some(Length::of(&short.settings))
+                && sample.length.is_some_and(|length| length.operations == short.settings.time_limit)
         })
     }
 
@@ -121,26 +114,31 @@ impl<'a> Search<'a> {
             }
             known.extend(self.probes_at(&timeouts)?);
             let line = Line::new(&known, &self.limits);
-            next = match (self.aim(&line).timeout_ms(), line.unfinished_ms) {
-                (Some(ms), _) if line.covers(ms) || !self.is_worth_a_probe(ms)? => break,
+            next = match (self.aim(&line).timeout_ms(), line.failed_ms.iter().copied().reduce(f64::min)) {
+                (Some(ms), _) if line.covers(ms) || !self.is_worth_a_probe(ms) => break,
                 (Some(ms), _) => (ms as f64, NARROW),
-                (None, Some(ms)) if line.points.is_empty() => (ms / (2.0 * WIDE), WIDE),
+                // A shorter timeout may bring in the values that were missing.
+                (None, Some(ms))
+                    if line.points.is_empty()
+                        && known.iter().any(|sample| sample.record.has_lost_values()) =>
+                {
+                    (ms / (2.0 * WIDE), WIDE)
+                }
                 (None, _) => break,
             };
         }
         Ok(known)
     }
 
-    fn is_worth_a_probe(&self, ms: u64) -> anyhow::Result<bool> {
-        let full = at_timeouts(&self.spec, &[ms], 1).first_run()?;
-        Ok(saves_time(&ShortRun::Probe.of(&full, &[self.limits], self.spec.seed), &full))
+    fn is_worth_a_probe(&self, ms: u64) -> bool {
+        saves_time(&self.run) && self.limits.timeout_bound_ms().is_none_or(|bound| ms <= bound)
     }
 
-    fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
+    pub(super) fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
         let mut samples = Vec::new();
         let mut missing = Vec::new();
         for full in at_timeouts(&self.spec, timeouts_ms, 1).runs()? {
-            let short = ShortRun::Probe.of(&full, &[self.limits], self.spec.seed);
+            let short = ShortRun::Probe.of(&full, self.spec.seed);
             match self.short_sample(&short) {
                 Some(sample) => samples.push(sample),
                 None => missing.push(short),
@@ -151,8 +149,35 @@ impl<'a> Search<'a> {
         }
         let timeouts: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
         let note = format!("search: try {} ms in short runs{}", timeouts.join(" and "), self.design.suffix());
+        let max_messages = missing.iter().map(|short| max_messages(short, &self.run, &[self.limits])).max();
         let batch = Batch::like(self.design, Purpose::Probe, &self.spec, missing)?;
-        Err(Halt::Run(Wave::new(note, Batch { max_messages: self.max_messages, ..batch })))
+        Err(Halt::Run(Wave::new(note, Batch { max_messages, ..batch })))
+    }
+
+    /// Returns a whole run at the most promising timeout, if `probes` point to none that passes. They cannot decide that.
+    pub(super) fn second_opinion(&self, probes: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
+        let line = Line::new(probes, &self.limits);
+        let aim = self.aim(&line);
+        let timeouts = line.points.iter().map(|point| point.ms as u64).chain(aim.timeout_ms());
+        let closest = timeouts.min_by(|a, b| line.load_at(*a).total_cmp(&line.load_at(*b)));
+        let shortest_listed = self.run.batch_timeout_ms().filter(|ms| line.load_at(*ms) < FAR_OFF);
+        let promising = match aim {
+            // Latency may begin to fall only below the probes, as for a batch that is full before its time.
+            Aim::TooSlow => shortest_listed.or(closest),
+            Aim::TooCostly(_) => closest,
+            Aim::Roomy(_) | Aim::Squeezed(_) => None,
+        };
+        let Some(ms) = promising else { return Ok(None) };
+        let run = at_timeouts(&self.spec, &[ms], 1).runs()?.remove(0);
+        let mut whole = self.samples(&[Purpose::Grid, Purpose::Search, Purpose::AsWritten]).into_iter();
+        if let Some(sample) = whole.find(|sample| sample.record.run.slot() == run.slot()) {
+            return Ok(Some(sample));
+        }
+        let purpose = if self.written_ms == Some(ms) { Purpose::Grid } else { Purpose::Search };
+        Err(Halt::Run(Wave::new(
+            format!("search: {ms} ms in a whole run"),
+            Batch::like(self.design, purpose, &self.spec, vec![run])?,
+        )))
     }
 
     /// Lists the checks on this line within these limits, oldest first.
@@ -168,13 +193,13 @@ impl<'a> Search<'a> {
     pub(super) fn confirm(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
         let checks = self.checks();
         for check in &checks {
-            known.extend(self.fresh_runs(check)?.into_iter().map(|record| Sample { record, length: None }));
+            known.extend(self.fresh_runs(check)?.into_iter().map(Sample::whole));
         }
-        let mut line = Line::new(&known, &self.limits);
         let failures = self.sweep.failures();
-        let failed = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
-        let failed = failed.map(|failure| &failure.attempt.record.run).filter(|run| self.has(run));
-        line.failed_ms.extend(failed.filter_map(RunSpec::batch_timeout_ms).map(|ms| ms as f64));
+        let failed_checks =
+            checks.iter().filter(|check| in_order(&check.runs).first().is_some_and(|run| run.has_failed()));
+        let failed_checks: Vec<u64> = failed_checks.map(|check| check.timeout_ms()).collect();
+        let line = self.safe_line(&known, &failed_checks)?;
         let aim = self.aim(&line);
         let judge = Judge::new(&failures);
         let mut confirmed = Vec::new();
@@ -187,16 +212,37 @@ impl<'a> Search<'a> {
             .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let failed_checks = checks
-            .iter()
-            .filter(|check| in_order(&check.runs).first().is_some_and(|run| run.is_result() && !run.is_ok()));
-        let may_go_on = failed_checks.count() < MAX_FAILED_CHECKS;
-        match self.next_to_check(aim, &line, &known, best).filter(|_| may_go_on) {
+        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS;
+        let cautious = last_chance(&checks, &line).filter(|_| best.is_none());
+        match cautious.or(self.next_to_check(aim, &line, &known, best)).filter(|_| may_go_on) {
             Some(ms) if checks.len() < MAX_CHECKS && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))
             }
             _ => Ok(Found { is_confirmed: best.is_some(), aim, line }),
         }
+    }
+
+    /// Returns the line through `known`, without the timeouts that are unsafe for other reasons than their figures.
+    fn safe_line(&self, known: &[Sample<'_>], failed_checks_ms: &[u64]) -> anyhow::Result<Line> {
+        let mut line = Line::new(known, &self.limits);
+        let failures = self.sweep.failures();
+        let failed = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
+        let failed = failed.map(|failure| &failure.attempt.record.run).filter(|run| self.has(run));
+        line.failed_ms.extend(failed.filter_map(RunSpec::batch_timeout_ms).map(|ms| ms as f64));
+        for &ms in self.broken_by_patch().iter().chain(failed_checks_ms) {
+            line.failed_ms.push(ms as f64);
+            // The line cannot tell where failures begin, so go halfway to the source's own timeout.
+            if let Some(written) = self.written_ms.filter(|written| *written < ms) {
+                line.ceiling_ms = line.ceiling_ms.min(((written.max(1) * ms) as f64).sqrt());
+            }
+        }
+        // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
+        if known.iter().any(|sample| sample.record.causes().of(Habit::ClientWaits).is_some())
+            && let Some(longest) = self.spec.runs()?.iter().filter_map(RunSpec::batch_timeout_ms).max()
+        {
+            line.ceiling_ms = line.ceiling_ms.min(longest as f64);
+        }
+        Ok(line)
     }
 
     /// Returns the runs of `check` up to its first miss. Later ones depend on how many ran at a time.
@@ -211,6 +257,15 @@ impl<'a> Search<'a> {
         Ok(runs)
     }
 
+    /// Lists the timeouts that fail with partitions, unlike the source's own.
+    fn broken_by_patch(&self) -> Vec<u64> {
+        self.sweep
+            .failures_of_patches(&self.run)
+            .iter()
+            .filter_map(|failed| failed.batch_timeout_ms())
+            .collect()
+    }
+
     fn confirms(
         &self,
         check: &Check,
@@ -219,31 +274,29 @@ impl<'a> Search<'a> {
         judge: &Judge,
     ) -> Result<bool, Halt> {
         let ms = check.timeout_ms();
-        let runs = full_runs_at(known, ms);
-        let Some(point) =
-            line.at(ms).filter(|_| judge.judge(&self.limits, &runs, NextRun::Within) == Judgement::Passed)
-        else {
-            return Ok(false);
-        };
-        if self.written_ms == Some(ms) {
-            return Ok(true);
-        }
-        if self.is_contradicted(ms, known) {
+        let is_contradicted = self.written_ms != Some(ms) && self.is_contradicted(ms, known);
+        if is_contradicted
+            || self.broken_by_patch().contains(&ms)
+            || is_ruled_out(&full_runs_at(known, ms), &self.limits)
+        {
             return Ok(false);
         }
-        if point.latency < 1.0 && point.cost < 1.0 {
-            return Ok(true);
+        match rule(&check.runs, self.room(ms, line), &self.limits, judge) {
+            Ruling::NeedsMoreRuns => {
+                let longer = at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
+                Err(Halt::Run(self.check_wave(longer, &check.folder, &check.runs)?))
+            }
+            ruling => Ok(ruling == Ruling::Confirmed),
         }
-        if let Aim::Roomy(_) = self.aim(line) {
-            return Ok(false);
+    }
+
+    /// The source's own timeout needs no room. It yields only to a better one, or if a run misses.
+    pub(super) fn room(&self, ms: u64, line: &Line) -> Room {
+        match self.aim(line) {
+            _ if self.written_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,
+            Aim::Roomy(_) => Room::Elsewhere,
+            _ => Room::Nowhere,
         }
-        let verdict =
-            Series::group(&check.runs).first().map(|series| assess(series, &self.limits)[0].verdict);
-        if verdict == Some(Verdict::Unclear) && check.spec.grid.repetitions < MAX_FRESH_RUNS {
-            let longer = at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
-            return Err(Halt::Run(self.check_wave(longer, &check.folder, &check.runs)?));
-        }
-        Ok(verdict == Some(Verdict::Pass))
     }
 
     /// Returns whether a somewhat shorter timeout was too slow. The fresh runs at `ms` were then lucky.
@@ -268,28 +321,34 @@ impl<'a> Search<'a> {
             Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(ms),
             Aim::TooCostly(_) | Aim::TooSlow => None,
         };
-        // The source's own timeout needs no room. It yields only to a better one, or if a run misses.
         let written =
             self.written_ms.filter(|ms| self.may_pass(*ms, known) && !line.failed_ms.contains(&(*ms as f64)));
+        // Only whole runs can show that the change is not worth a patch.
+        if let (Some(ms), Some(best)) = (written, best)
+            && ms < best
+            && !full_runs_at(known, ms).is_empty()
+            && self.score(line, ms) < self.score(line, best)
+        {
+            return written;
+        }
         // A shorter timeout saves no messages, whatever a short run has read.
         let written = written.filter(|ms| best.is_none_or(|best| *ms > best));
         let next = written
             .into_iter()
             .chain(aimed)
             .min_by(|a, b| self.score(line, *a).total_cmp(&self.score(line, *b)))?;
-        let bar = match best {
-            Some(best) => self.score(line, best) * (1.0 - MIN_GAIN_OF_CHECK),
-            None if written.is_none() && has_no_effect(line) => return None,
-            None => f64::INFINITY,
-        };
-        (self.score(line, next) < bar).then_some(next)
+        let Some(best) = best else { return (written.is_some() || !has_no_effect(line)).then_some(next) };
+        // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
+        let share = (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
+        (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
     }
 
     /// Returns whether `ms` has runs, and all of them were within the limits.
     fn may_pass(&self, ms: u64, known: &[Sample<'_>]) -> bool {
         let mut samples =
             known.iter().filter(|sample| sample.record.batch_timeout_ms() == Some(ms)).peekable();
-        samples.peek().is_some() && samples.all(|sample| sample.is_within(&self.limits))
+        samples.peek().is_some()
+            && samples.all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())
     }
 
     /// Halts unless the stored confirmations among `checks` are those that are `confirmed`, in this order.
@@ -328,6 +387,13 @@ impl<'a> Search<'a> {
             Batch { folder: self.design.folder().join(folder), ends_at_miss: Some(self.limits), ..batch },
         ))
     }
+}
+
+/// Returns a cautious timeout for the last check, since the line has misled all others.
+fn last_chance(rejected: &[&Check], line: &Line) -> Option<u64> {
+    let shortest = rejected.iter().map(|check| check.timeout_ms()).min()?;
+    let half = rounded(shortest as f64 / 2.0);
+    (rejected.len() + 1 == MAX_CHECKS && line.load_at(half) < 1.0).then_some(half)
 }
 
 /// Returns whether neither messages nor latency depend on the timeout, as for a node that does not read it.

@@ -1,14 +1,21 @@
-//! How long a look and a probe last.
+//! How long a look and a probe last. They have fewer operations but the whole recovery, so a missing value is lost.
 
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
+use bench_test::runner::budget;
 
-use crate::analysis::runs::Length;
+use crate::record::max_operations;
 use crate::spec::{Limits, RunSpec};
 
-/// A run lasts at least this many of its timeouts, since a node's first and last batch are not typical.
+/// A probe's share of the operations. A look has half of it, and no short run has more than twice.
+const SHARE: f64 = 0.3;
+/// The fewest operations that give a median.
+const MIN_OPERATIONS: f64 = 150.0;
+/// A run should last this many of its timeouts, since a node's first and last batch are not typical.
 const MIN_TIMEOUTS: u32 = 6;
+
+/// A node that exceeds the limit on messages by this factor makes each further run slow.
+pub(super) const FAR_OFF: f64 = 10.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ShortRun {
@@ -18,43 +25,28 @@ pub(super) enum ShortRun {
 }
 
 impl ShortRun {
-    /// Returns the share of the full length, and the fewest operations that give a median.
-    fn size(self) -> (f64, f64) {
-        match self {
-            ShortRun::Look => (0.15, 150.0),
-            ShortRun::Probe => (0.3, 300.0),
-        }
-    }
-
-    /// Shortens `run`. The recovery shrinks with the operations, so that a timer's messages keep their share.
-    pub(super) fn of(self, run: &RunSpec, limits: &[Limits], seed: u64) -> RunSpec {
-        let (share, min_operations) = self.size();
-        let full = Length::of(&run.settings);
-        let timeouts = run.batch_timeout.unwrap_or_default() * MIN_TIMEOUTS;
-        let for_median =
-            Duration::try_from_secs_f64(min_operations / run.settings.rate).unwrap_or(Duration::MAX);
-        let operations =
-            whole_seconds(full.operations.mul_f64(share).max(timeouts).max(for_median).min(full.operations));
-        // A value that is still missing after this has missed its limit.
-        let slowest = limits.iter().filter_map(Limits::timeout_bound_ms).max().map(Duration::from_millis);
-        let recovery = full.recovery.mul_f64(operations.div_duration_f64(full.operations));
+    pub(super) fn of(self, run: &RunSpec, seed: u64) -> RunSpec {
+        let whole = run.settings.time_limit.as_secs_f64();
+        let share = if self == ShortRun::Look { SHARE / 2.0 } else { SHARE };
+        let timeouts = (run.batch_timeout.unwrap_or_default() * MIN_TIMEOUTS).as_secs_f64();
+        let seconds =
+            timeouts.clamp(share * whole, 2.0 * SHARE * whole).max(MIN_OPERATIONS / run.settings.rate);
         let mut short = run.clone();
-        short.settings.time_limit = operations.min(full.operations);
-        if run.engine != EngineKind::Maelstrom {
-            short.settings.recovery =
-                whole_seconds(recovery.max(slowest.unwrap_or_default())).min(full.recovery);
-        }
+        short.settings.time_limit = Duration::from_secs(seconds.ceil() as u64).min(run.settings.time_limit);
         short.seed = run.engine.takes_seed().then(|| short.seed_from(seed));
         short
     }
 }
 
-fn whole_seconds(duration: Duration) -> Duration {
-    Duration::from_secs(duration.as_millis().div_ceil(1000) as u64)
+/// Returns whether a short run saves enough of the time of `whole` to be worth a run that is no row.
+pub(super) fn saves_time(whole: &RunSpec) -> bool {
+    MIN_OPERATIONS / whole.settings.rate <= 2.0 * SHARE * whole.settings.time_limit.as_secs_f64()
 }
 
-/// Returns whether `short` saves enough of the time of `full` to be worth a run that proves nothing.
-pub(super) fn saves_time(short: &RunSpec, full: &RunSpec) -> bool {
-    const MAX_SHARE: f64 = 0.6;
-    short.settings.time_limit <= full.settings.time_limit.mul_f64(MAX_SHARE)
+/// Returns the messages at which `short` ends: it is far off, and even `whole` would miss every limit with so many.
+pub(super) fn max_messages(short: &RunSpec, whole: &RunSpec, limits: &[Limits]) -> u64 {
+    let limit = limits.iter().map(|limits| limits.msgs_per_op.unwrap_or(f64::INFINITY)).fold(0.0, f64::max);
+    let operations = short.settings.rate * short.settings.time_limit.as_secs_f64();
+    budget::MIN_MESSAGES
+        .max((limit * max_operations(&whole.settings).max(FAR_OFF * operations)).ceil() as u64)
 }

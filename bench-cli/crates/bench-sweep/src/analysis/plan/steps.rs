@@ -4,10 +4,10 @@ use bench_test::options::value::Value;
 
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
-use super::look::FAR_OFF;
+
 use super::search::{Found, Search};
 use super::{Abridged, Halt, Question, varies_only_timeout};
-use crate::analysis::conclusions::{self, Candidate, Decision, is_tried_with_partitions};
+use crate::analysis::conclusions::{self, Candidate, Decision};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{Conclusions, SweepRuns, View, conclude};
 use crate::spec::parameter::BATCH_TIMEOUT;
@@ -44,28 +44,25 @@ impl<'a> Planner<'a> {
 
     pub(super) fn walk(&mut self) -> Result<(), Halt> {
         let spec = &self.question.spec;
+        self.blame()?;
         if self.begins_with_answer() {
-            self.look_and_search().map_err(|halt| self.with_further_runs(halt))?;
+            self.look_and_search()?;
         } else {
             self.listed()?;
             self.as_written()?;
-            self.search_after_grid(Design::OWN, spec).map_err(|halt| self.with_further_runs(halt))?;
+            self.search_after_grid(Design::OWN, spec)?;
         }
-        if self.abridged == Some(Abridged::Fails) || !self.has_follow_up() {
+        if matches!(self.abridged, Some(Abridged::Fails | Abridged::Storm)) || !self.question.has_follow_up()
+        {
             return Ok(());
         }
         self.partitions(Design::OWN, spec)?;
-        self.forecast_batcher().map_err(|halt| self.with_further_runs(halt))?;
+        self.forecast_batcher()?;
         self.first_row()?;
         self.is_answered = true;
         self.listed()?;
         self.forecast_line()?;
         self.forecast_tree()
-    }
-
-    pub(super) fn has_follow_up(&self) -> bool {
-        let Question { spec, can_search, batched, limits, .. } = self.question;
-        !limits.is_empty() && (*can_search || batched.is_some() || is_tried_with_partitions(spec))
     }
 
     /// Returns whether short runs can stand in for the grid: it is one line, whose timeouts the user has not chosen.
@@ -103,57 +100,74 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// Leaves out the listed runs, unless the user has asked for them.
+    pub(super) fn abridge(&mut self, reason: Abridged) {
+        let freedom = self.question.freedom;
+        if freedom.of_runs || freedom.skips_rest && reason != Abridged::Storm {
+            self.abridged.get_or_insert(reason);
+        }
+    }
+
+    fn own_search(&self, limits: Limits) -> anyhow::Result<Search<'a>> {
+        Ok(Search {
+            written_ms: self.written_ms(),
+            ..Search::new(self.sweep, Design::OWN, self.question.spec.clone(), limits)?
+        })
+    }
+
     fn look_and_search(&mut self) -> Result<(), Halt> {
-        let spec = &self.question.spec;
         self.look = self.look()?;
-        if let Some(look) = self.look.filter(|look| !look.record.is_ok() && look.record.is_result()) {
+        let start = self.start_of_search()?;
+        match start {
+            Some(start) if start.is_storm() => self.abridge(Abridged::Storm),
             // A shorter timeout may bring in the values that were missing.
-            if !(self.has_timeouts() && look.record.has_lost_values()) {
-                self.examine_failure()?;
-            }
+            Some(start) if start.record.has_lost_values() && self.has_timeouts() => {}
+            Some(start) if start.record.has_failed() => self.examine_failure()?,
+            _ if self.has_hopeless_bug() => self.abridge(Abridged::ClearMiss),
+            _ => {}
         }
         if self.abridged.is_some() {
-            return Ok(());
-        }
-        if self.has_hopeless_bug() {
-            self.abridged = Some(Abridged::ClearMiss);
             return Ok(());
         }
         if !self.has_timeouts() {
             return self.measure_without_timeout();
         }
         for &limits in &self.question.limits {
-            let search = Search {
-                written_ms: self.written_ms(),
-                max_messages: self.max_messages(),
-                ..Search::new(self.sweep, Design::OWN, spec.clone(), limits)?
-            };
-            let found = self.search_from_probes(&search, self.look)?;
-            self.found.extend(found);
+            self.found.extend(self.search_from_probes(&self.own_search(limits)?, start)?);
         }
         self.searched.push(Design::OWN);
         if self.found.iter().any(|found| found.line.points.is_empty()) {
             self.examine_failure()?;
-        } else if self.question.freedom.of_runs {
-            self.abridged = self.why_no_value_passes();
+        } else if self.is_no_batch_timeout() {
+            self.abridge(Abridged::NoBatchTimeout);
         }
-        if self.abridged.is_none() && self.question.freedom.skips_rest {
-            self.abridged = Some(Abridged::OnRequest);
+        if self.question.freedom.skips_rest {
+            self.abridge(Abridged::OnRequest);
         }
         Ok(())
     }
 
-    /// Returns why the listed runs are needless, if the probes have shown that.
-    fn why_no_value_passes(&self) -> Option<Abridged> {
-        if self.found.is_empty() || !self.found.iter().all(|found| matches!(found.aim, Aim::TooCostly(_))) {
-            return None;
+    /// Returns the look. If that is a storm, which a longer timeout may end, returns a probe at such a timeout.
+    fn start_of_search(&self) -> Result<Option<Sample<'a>>, Halt> {
+        let limits = self.question.limits[self.question.limits.len() - 1];
+        let long_ms = limits.timeout_bound_ms().unwrap_or(0) / 2;
+        if self.is_storm_as_written()
+            && !self.has_hopeless_bug()
+            && self.written_ms().is_some_and(|ms| ms < long_ms)
+        {
+            return Ok(self.own_search(limits)?.probes_at(&[long_ms])?.pop());
         }
+        Ok(self.look)
+    }
+
+    /// Returns whether the timer delays no value, and none of its values reaches the limits.
+    fn is_no_batch_timeout(&self) -> bool {
         let has_all_limits = self.found.len() == self.question.limits.len();
-        if has_all_limits && self.found.iter().all(|found| found.line.delays_nothing()) {
-            return Some(Abridged::NoBatchTimeout);
-        }
-        let mut points = self.found.iter().flat_map(|found| &found.line.points);
-        points.all(|point| point.cost >= FAR_OFF).then_some(Abridged::ClearMiss)
+        (has_all_limits || self.sweep.gaps.abridged == Some(Abridged::NoBatchTimeout))
+            && self
+                .found
+                .iter()
+                .all(|found| matches!(found.aim, Aim::TooCostly(_)) && found.line.delays_nothing())
     }
 
     /// Searches a line that the grid has yet to measure, or has measured since. Returns `None` if an earlier command has.
@@ -162,8 +176,12 @@ impl<'a> Planner<'a> {
         search: &Search<'a>,
         look: Option<Sample<'a>>,
     ) -> Result<Option<Found>, Halt> {
+        let center_ms = match self.question.earlier_answer_ms {
+            Some(ms) if self.question.limits.last() == Some(&search.limits) => ms as f64,
+            _ => first_guess(look, &search.limits),
+        };
         let Some(runs) = self.sweep.of_design(search.design) else {
-            return search.confirm(search.probe(Vec::new(), first_guess(look, &search.limits))?).map(Some);
+            return search.confirm(search.probe(Vec::new(), center_ms)?).map(Some);
         };
         if self.has_ended(search, runs) {
             return Ok(None);
@@ -176,9 +194,16 @@ impl<'a> Planner<'a> {
         if has_grid {
             known.extend(search.samples(&[Purpose::Grid]));
         } else if search.checks().is_empty() {
-            known = search.probe(Vec::from_iter(look), first_guess(look, &search.limits))?;
+            known = search.probe(Vec::from_iter(look), center_ms)?;
         } else {
             known.extend(look.filter(|look| look.length.is_none()));
+        }
+        if !has_grid && !known.iter().any(Sample::spoils_forecast) {
+            known.retain(|sample| {
+                sample.length.is_some() || sample.record.batch_timeout_ms() == search.written_ms
+            });
+
+            known.extend(search.second_opinion(&known)?);
         }
         search.confirm(known).map(Some)
     }

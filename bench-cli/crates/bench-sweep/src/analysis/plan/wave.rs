@@ -26,7 +26,7 @@ pub struct Batch {
     /// It has the values of all `runs`.
     pub spec: SweepSpec,
     pub runs: Vec<RunSpec>,
-    /// The number of messages at which a run has lost, and is cut short.
+    /// The number of messages at which a short run ends.
     pub max_messages: Option<u64>,
     /// For a check: the limits whose first miss makes its other runs, and the one with partitions, pointless.
     pub ends_at_miss: Option<Limits>,

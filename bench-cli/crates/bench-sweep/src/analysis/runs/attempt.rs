@@ -16,7 +16,7 @@ pub enum Purpose {
     Grid,
     /// The values that the source has, if the grid lacks them.
     AsWritten,
-    /// A short run, which only chooses what to measure next. Its record has the settings of a full one.
+    /// A short run, whose figures only choose what to measure next. Its record has the settings of a full one.
     Probe,
     /// A value between or beyond those of the grid.
     Search,

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::{Attempt, Purpose, SweepRuns};
-use crate::record::Quantile;
+
 use crate::spec::run::ConfigurationId;
 
 /// An attempt that was not correct.
@@ -34,9 +34,10 @@ impl SweepRuns {
     /// Lists every attempt that was not correct.
     pub fn failures(&self) -> Vec<Failure<'_>> {
         let attempts = self.attempts();
-        let failed = attempts
-            .iter()
-            .filter(|attempt| !attempt.record.is_ok() && !attempt.may_have_lacked_time(&attempts));
+        // A short run that was stopped for its messages has checked nothing.
+        let checked =
+            attempts.iter().filter(|attempt| attempt.length.is_none() || attempt.record.storm().is_none());
+        let failed = checked.filter(|attempt| !attempt.record.is_ok());
         let failed: Vec<Attempt<'_>> = failed.copied().collect();
         if failed.is_empty() {
             return Vec::new();
@@ -72,31 +73,6 @@ impl SweepRuns {
 }
 
 impl Attempt<'_> {
-    /// Returns whether this is a short run whose missing values may only have been on their way. They were not if
-    /// `others` show that values arrive well within its recovery. Latency grows about in proportion to the timeout.
-    fn may_have_lacked_time(self, others: &[Attempt<'_>]) -> bool {
-        const MAX_SHARE_OF_RECOVERY: f64 = 0.75;
-        let run = &self.record.run;
-        let Some(length) = self.length.filter(|length| length.recovery < run.settings.recovery) else {
-            return false;
-        };
-        let correct = others.iter().map(|other| other.record).filter(|other| other.run.is_on_line_of(run));
-        let slowest = correct.filter_map(|other| {
-            let timeouts = run.batch_timeout.zip(other.run.batch_timeout);
-            let growth = timeouts.map_or(1.0, |(here, there)| here.div_duration_f64(there).max(1.0));
-            Some((
-                (growth - 1.0, other.run.batch_timeout),
-                other.latency(Quantile::Max)?.as_secs_f64() * growth,
-            ))
-        });
-        // The nearest timeout says most.
-        let nearest =
-            slowest.min_by(|a, b| a.0.0.total_cmp(&b.0.0).then(a.0.1.cmp(&b.0.1)).then(b.1.total_cmp(&a.1)));
-        self.record.has_lost_values()
-            && nearest
-                .is_none_or(|(_, slowest)| slowest >= MAX_SHARE_OF_RECOVERY * length.recovery.as_secs_f64())
-    }
-
     fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
         self.retried.is_none()
             && self.purpose == earlier.purpose

@@ -3,6 +3,7 @@
 
 mod attempt;
 mod failure;
+mod partitions;
 
 use std::path::{Path, PathBuf};
 
@@ -14,9 +15,11 @@ use serde::{Deserialize, Serialize};
 pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
 pub use self::failure::{Failure, FailureKind};
 use super::Goal;
+use super::conclusions::routes;
 use super::plan::{Abridged, Freedom};
-use crate::record::RunRecord;
+use super::series::routes_show_idle_timer;
 use crate::record::attempts::{Replaced, RetryReason};
+use crate::record::{Distribution, RunRecord};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// The fresh runs of one check.
@@ -136,6 +139,12 @@ pub struct SweepRuns {
     pub batcher_timeouts: Option<ValueList>,
     /// What the user left for the sweep to choose, if that is stored.
     pub freedom: Option<Freedom>,
+    /// Whether values wait for the varied timer of a source. If not, it is no batch timeout.
+    pub batches: Option<bool>,
+    /// Where the source has that timer, as `--vary` names it.
+    pub timer: Option<String>,
+    /// The answer of the version before, from which the search starts.
+    pub earlier_answer_ms: Option<u64>,
 }
 
 impl SweepRuns {
@@ -197,6 +206,29 @@ impl SweepRuns {
         self.forecasts.iter_mut().for_each(|forecast| forecast.prefix_logs(subfolder));
     }
 
+    /// Tells from the routes of the runs whether values wait for the varied timer. Returns `None` if there are none.
+    pub(crate) fn measure_batching(&self) -> Option<bool> {
+        let mut runs: Vec<&RunRecord> = self.grid.iter().chain(self.further()).collect();
+        runs.retain(|record| record.run.batch_timeout.is_some() && routes(record).is_some());
+        (!runs.is_empty()).then(|| !routes_show_idle_timer(&runs))
+    }
+
+    /// Sets [`SweepRuns::batches`]. Plots see only records, so each gets the fact too.
+    pub(crate) fn set_batching(&mut self, batches: Option<bool>) {
+        self.batches =
+            if self.gaps.abridged == Some(Abridged::NoBatchTimeout) { Some(false) } else { batches };
+        let Some(batches) = self.batches else { return };
+        let others = self
+            .others
+            .iter_mut()
+            .filter(|attempt| attempt.design == self.design)
+            .map(|attempt| &mut attempt.record);
+        let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
+        for record in self.grid.iter_mut().chain(others).chain(fresh) {
+            Distribution::set_batching(&mut record.measured.distribution, batches);
+        }
+    }
+
     /// Returns the rows of `sweep.csv`, in the order in which their runs ended.
     pub fn grid(&self) -> &[RunRecord] {
         &self.grid
@@ -216,6 +248,10 @@ impl SweepRuns {
         full: Length,
         retried: Option<RetryReason>,
     ) {
+        // Earlier releases shortened the recovery too, so such values may only have been on their way.
+        if record.has_lost_values() && record.settings().recovery < full.recovery {
+            return;
+        }
         let length = Some(Length::of(record.settings()));
         record.run.settings.time_limit = full.operations;
         record.run.settings.recovery = full.recovery;
@@ -256,18 +292,11 @@ impl SweepRuns {
             .collect()
     }
 
-    /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
-    pub fn partitioned(&self, run: &RunSpec) -> Option<&RunRecord> {
-        let last = self.last_beside_grid().filter(|attempt| attempt.purpose == Purpose::Partitions);
-        let mut attempts = self.failed_with_partitions().chain(last).map(|attempt| attempt.record);
-        attempts.find(|record| record.run.configuration() == run.configuration())
-    }
-
-    /// Iterates over the attempts in which this design has failed with partitions.
-    pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
-        self.attempts_beside_grid()
-            .filter(|attempt| attempt.purpose == Purpose::Partitions && attempt.design == self.design)
-            .filter(|attempt| !attempt.record.is_ok() && attempt.is_result())
+    /// Returns the first run of the node itself that was ended because of its messages.
+    pub fn storm(&self) -> Option<&RunRecord> {
+        let mut attempts = self.attempts();
+        attempts.retain(|attempt| attempt.design == Design::OWN && attempt.record.storm().is_some());
+        Some(attempts.first()?.record)
     }
 
     /// Returns the `test` command that repeats `run`, and explains it.

@@ -19,6 +19,8 @@ pub(crate) const FILE: &str = "answer/answer.toml";
 pub(crate) struct Manifest {
     /// The folder in which the patches apply, if there are any.
     pub source: Option<PathBuf>,
+    /// The answer of the version before, from which the search starts.
+    pub earlier_answer_ms: Option<u64>,
     /// The limits of `tune`, if it has made the folder.
     pub tuned: Option<Limits>,
     /// What the user left for the sweep to choose.

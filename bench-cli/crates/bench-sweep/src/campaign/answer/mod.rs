@@ -17,7 +17,7 @@ pub use self::patches::patch_file;
 use super::sweep::{End, Ended, Event, Existing, Observer, Options, SweepResult, ledger};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Abridged, Freedom, Plan, Question, plan};
+use crate::analysis::plan::{Freedom, Plan, Question, plan};
 use crate::analysis::runs::Searcher;
 use crate::spec::{Limits, SweepSpec};
 
@@ -40,10 +40,13 @@ pub fn question(
     mut freedom: Freedom,
     options: &Options,
 ) -> anyhow::Result<Question> {
-    if options.existing != Existing::Replace
-        && let Some(earlier) =
-            Manifest::read(&options.directory).ok().flatten().and_then(|manifest| manifest.freedom)
-    {
+    let stored = if options.existing == Existing::Replace {
+        None
+    } else {
+        Manifest::read(&options.directory).ok().flatten()
+    };
+    let stored = stored.unwrap_or_default();
+    if let Some(earlier) = stored.freedom {
         freedom.of_timeouts &= earlier.of_timeouts;
         freedom.of_runs &= earlier.of_runs;
         freedom.of_topology &= earlier.of_topology;
@@ -57,10 +60,22 @@ pub fn question(
         can_search: options.kept_node.source().is_some() || spec.has_batcher(),
         batched: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
+        earlier_answer_ms: stored.earlier_answer_ms,
     })
 }
 
-/// Makes the runs that `question` needs. Also returns why listed runs were left out, if some were.
+/// Reads the attempts that a sweep with these `options` builds on.
+pub fn attempts_so_far(options: &Options) -> SweepRuns {
+    let mut attempts = match options.existing {
+        Existing::Replace => SweepRuns::default(),
+        // The first wave says what is wrong with the folder.
+        _ => SweepRuns::read_so_far(&options.directory).unwrap_or_default(),
+    };
+    attempts.written = options.kept_node.own_values();
+    attempts
+}
+
+/// Makes the runs that `question` needs. Also returns the last plan, which says what is left, or left out.
 ///
 /// # Errors
 /// As [`super::sweep::run`]. An error in the runs beside the listed ones is only a warning.
@@ -68,23 +83,23 @@ pub fn run(
     question: &Question,
     options: &Options,
     narrator: &mut impl Narrator,
-) -> anyhow::Result<(Ended, Option<Abridged>)> {
-    let mut attempts = match options.existing {
-        Existing::Replace => SweepRuns::default(),
-        // The first wave says what is wrong with the folder.
-        _ => SweepRuns::read_so_far(&options.directory).unwrap_or_default(),
-    };
-    attempts.written = options.kept_node.own_values();
+) -> anyhow::Result<(Ended, Plan)> {
+    let mut attempts = attempts_so_far(options);
     let first = plan(question, &attempts)?;
     narrator.planned(&first, None)?;
-    let mut ended =
-        waves::execute_first(&first.wave.unwrap_or_default(), &question.spec, &attempts, options, narrator)?;
+    let mut ended = waves::execute_first(
+        &first.wave.clone().unwrap_or_default(),
+        &question.spec,
+        &attempts,
+        options,
+        narrator,
+    )?;
     let options = &Options { existing: Existing::Resume, ..options.clone() };
     let mut count_before = None;
     loop {
-        // A stop during the first builds leaves no folder.
+        // A stop during the builds of a wave has opened no folder.
         if ended.sweep.stopped && ended.sweep.records.is_empty() {
-            return Ok((ended, None));
+            return Ok((ended, plan(question, &attempts_so_far(options))?));
         }
         attempts = read(&ended.sweep, options);
         let next = plan(question, &attempts)?;
@@ -92,10 +107,10 @@ pub fn run(
         let count = attempts.attempts().len();
         let is_stuck = count_before.replace(count) == Some(count);
         if !matches!(ended.end, End::Finished) || is_stuck {
-            return Ok((ended, next.abridged));
+            return Ok((ended, next));
         }
         narrator.planned(&next, Some(&attempts))?;
-        let Some(wave) = &next.wave else { return Ok((ended, next.abridged)) };
+        let Some(wave) = &next.wave else { return Ok((ended, next)) };
         ended = match waves::execute(wave, &question.spec, options, narrator) {
             Err(error) if wave.batches.iter().any(|batch| batch.folder != Path::new("")) => {
                 narrator.on(Event::Warned(&format!(
@@ -106,6 +121,11 @@ pub fn run(
                     options,
                     narrator,
                 );
+            }
+            // The rows of the earlier waves still get their report.
+            Ok(mut stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
+                stopped.sweep = SweepResult { stopped: true, ..ended.sweep };
+                stopped
             }
             ended => ended?,
         };
@@ -136,7 +156,10 @@ fn store(
         && (plan.wave.is_some() || directory.join(manifest::FILE).exists())
         && plan.has_follow_up
     {
-        Manifest::update(directory, |manifest| manifest.freedom = Some(question.freedom))?;
+        Manifest::update(directory, |manifest| {
+            manifest.freedom = Some(question.freedom);
+            manifest.earlier_answer_ms = question.earlier_answer_ms;
+        })?;
     }
     // The runs that `--answer-only` has left out may yet contradict the search.
     if plan.wave.is_none() && !question.freedom.skips_rest {
@@ -150,6 +173,13 @@ fn store(
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
     attempts.gaps.abridged = plan.abridged.filter(|_| plan.wave.is_none());
     attempts.gaps.may_lack_answer = false;
+    if let Some(source) = options.kept_node.source()
+        && let [timer] = &source.varied()[..]
+        && question.is_one_line()
+    {
+        attempts.timer = Some(timer.to_string());
+        attempts.set_batching(attempts.measure_batching().or(attempts.batches));
+    }
     ledger::write(directory, attempts)
 }
 
@@ -186,6 +216,7 @@ pub fn adopt(
         can_search: false,
         batched: None,
         ends_at_failure: false,
+        earlier_answer_ms: None,
     };
     if let Some(wave) = plan(&question, &read(&searches.searched, options))?.wave {
         observer.on(Event::Noted(&wave.note))?;

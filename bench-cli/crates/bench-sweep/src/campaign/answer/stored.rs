@@ -202,6 +202,9 @@ impl Reader<'_> {
                 self.runs.gaps.missing_files = ledger.files;
                 self.runs.gaps.search = ledger.unfinished;
                 self.runs.gaps.abridged = ledger.abridged;
+                self.runs.set_batching(ledger.batches);
+                self.runs.forecasts.iter_mut().for_each(|forecast| forecast.timer.clone_from(&ledger.timer));
+                self.runs.timer = ledger.timer;
             }
             None if self.spec.is_none()
                 && (has_answer || self.directory.join(folder::ORIGIN_FILE).exists()) =>
@@ -258,6 +261,7 @@ impl Reader<'_> {
             self.runs.confirmations.push(Confirmation { check, goal: limits.goal(), scenario, runs });
         }
         self.runs.freedom = manifest.freedom;
+        self.runs.earlier_answer_ms = manifest.earlier_answer_ms;
         self.runs.tuned = manifest.tuned.as_ref().map(Limits::goal);
         self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();
         self.runs.patch_base = manifest.source.map(|source| patch_base(self.directory, &source));

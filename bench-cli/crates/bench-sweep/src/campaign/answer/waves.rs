@@ -113,6 +113,8 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
         options,
         max_messages: batch.max_messages,
         ends_at_miss: batch.ends_at_miss,
+        keeps_node_logs: !batch.folder.starts_with(super::manifest::FOLDER)
+            || of_sweep.kept_node.keeps_all_logs,
         needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
         remark: match batch.purpose {
             Purpose::Probe => ", short".to_owned(),
@@ -132,7 +134,7 @@ fn repetitions_in(
     let is_probe = subfolder.ends_with(Design::PROBES_FOLDER);
     // Reports name a folder that is damaged.
     let mut rows = folder::records_in(&directory.join(&subfolder)).unwrap_or_default();
-    rows.retain(|row| !is_probe || !row.is_result());
+    rows.retain(|row| !is_probe || !row.is_result() && row.storm().is_none());
     let runs: Vec<RunSpec> = runs_to_repeat(&rows, retries_failed);
     if runs.is_empty() {
         return Ok(None);

@@ -15,11 +15,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
+use crate::analysis::plan::Abridged;
 use crate::campaign::answer;
+use crate::campaign::answer::manifest::Manifest;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
-use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, csv_file, distribution};
+use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, distribution};
 use crate::spec::SweepSpec;
 use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
@@ -106,11 +108,11 @@ impl StoredSweep {
             path.display()
         );
         ensure!(csv.exists(), "{} has no {CSV_FILE}; name the folder of a sweep", path.display());
-        ensure!(
-            !csv.with_file_name(SPEC_FILE).exists() || csv.metadata().is_ok_and(|file| file.len() > 0),
-            "{0} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {0} --out {0}",
-            shell::path(&Path::new(".").join(&csv).with_file_name("").components().collect::<PathBuf>())
-        );
+        if csv.with_file_name(SPEC_FILE).exists() && !csv.metadata().is_ok_and(|file| file.len() > 0) {
+            return Err(without_rows(
+                &Path::new(".").join(&csv).with_file_name("").components().collect::<PathBuf>(),
+            ));
+        }
         let Rows { mut records, torn_line, .. } = csv_file::read(&csv)?;
         // `sweep.toml` describes only `sweep.csv`, not other CSVs in the same folder.
         let spec = match csv.file_name() {
@@ -185,7 +187,7 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 }
 
 fn is_named_like_ours(file: &Path) -> bool {
-    const NAMES: [&str; 13] = [
+    const NAMES: [&str; 14] = [
         CSV_FILE,
         ATTEMPTS_FILE,
         SPEC_FILE,
@@ -197,6 +199,7 @@ fn is_named_like_ours(file: &Path) -> bool {
         distribution::LATENCIES_FILE,
         ROUTES_FILE,
         CAUSES_FILE,
+        TALLIES_FILE,
         RUNS_FOLDER,
         COPY_FOLDER,
     ];
@@ -241,15 +244,16 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
     !is_known && file.symlink_metadata().and_then(|file| file.modified()).is_ok_and(|at| at > ended + SLACK)
 }
 
-/// Reads the latency distributions and routes in `folder`, and attaches them to the records of
-/// successful runs. Returns the number of unreadable lines.
+/// Reads the side tables in `folder`, and attaches their rows to `records`. Returns the number of unreadable lines.
 pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
-    let (mut found, unread) = distribution::read_for(folder, records);
-    for record in records.iter_mut().filter(|record| record.is_ok()) {
-        distribution::Distribution::attach(
-            &mut record.measured.distribution,
-            found.remove(&record.run.identity()),
-        );
+    let (mut distributions, unread) = distribution::read_for(folder, records);
+    for record in records {
+        let found = distributions.remove(&record.run.identity());
+        if record.is_ok() {
+            distribution::Distribution::attach(&mut record.measured.distribution, found);
+        } else if let Some(found) = found {
+            found.attach_to_failed(&mut record.measured.distribution);
+        }
     }
     unread
 }
@@ -273,6 +277,20 @@ pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
 pub(crate) fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
     let has_rows = folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0);
     Ok(if has_rows { StoredSweep::read(folder)?.records } else { Vec::new() })
+}
+
+/// Says why the sweep in `folder` has no row, and how to get some.
+fn without_rows(folder: &Path) -> anyhow::Error {
+    let name = shell::path(folder);
+    let command = format!("bench-cli sweep --spec {name} --out {name}");
+    if Ledger::read(folder).ok().flatten().is_some_and(|ledger| ledger.abridged == Some(Abridged::Storm)) {
+        return anyhow::anyhow!(
+            "{name} has no whole run, since its node sent far too many messages; to see the verdict: {command}"
+        );
+    }
+    let freedom = Manifest::read(folder).ok().flatten().and_then(|manifest| manifest.freedom);
+    let flag = if freedom.is_some_and(|freedom| freedom.skips_rest) { " --answer-only" } else { "" };
+    anyhow::anyhow!("{name} is unfinished, and has no full run yet; to resume it: {command}{flag}")
 }
 
 /// Returns the engine of the runs already recorded in `folder`, if there are any.

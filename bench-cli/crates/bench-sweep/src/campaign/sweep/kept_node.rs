@@ -41,6 +41,9 @@ pub struct KeptNode {
     source: Option<Arc<Source>>,
     /// Whether the batch timeout is a batcher's, and the source's own has the parameter [`TIMER`].
     is_behind_batcher: bool,
+    /// Whether the runs of the answer keep the node's logs even if they pass.
+    #[doc(hidden)]
+    pub keeps_all_logs: bool,
 }
 
 #[derive(Debug)]

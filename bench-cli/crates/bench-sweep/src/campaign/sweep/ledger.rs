@@ -28,6 +28,9 @@ const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec
 pub(crate) struct Ledger {
     pub unfinished: Option<Searcher>,
     pub abridged: Option<Abridged>,
+    /// See [`SweepRuns::batches`] and [`SweepRuns::timer`].
+    pub batches: Option<bool>,
+    pub timer: Option<String>,
     /// The number of attempts that rows of `sweep.csv` have replaced. Those that failed are in `failed`.
     pub replaced: usize,
     /// The other files that have attempts, or say what they mean.
@@ -115,6 +118,8 @@ impl Ledger {
         Ledger {
             unfinished: runs.gaps.search,
             abridged: runs.gaps.abridged,
+            batches: runs.batches,
+            timer: runs.timer.clone(),
             replaced: attempts::replaced_count(runs.grid()).saturating_sub(runs.gaps.unknown_attempts),
             files,
             failed,

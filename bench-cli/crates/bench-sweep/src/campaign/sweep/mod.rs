@@ -19,6 +19,8 @@ mod resume;
 mod scheduler;
 mod space;
 mod stopping;
+#[doc(hidden)]
+pub mod versions;
 pub(crate) mod wave;
 
 use std::num::NonZeroUsize;
@@ -249,6 +251,7 @@ pub fn run_chosen(
         max_messages: None,
         ends_at_miss: None,
         needs_check: false,
+        keeps_node_logs: true,
         remark: String::new(),
     };
     let is_whole = matches!(part.runs, Runs::All);

@@ -257,7 +257,7 @@ impl Prepared {
 }
 
 /// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
-fn has_runs(directory: &Path, rows: &[RunRecord]) -> bool {
+pub(super) fn has_runs(directory: &Path, rows: &[RunRecord]) -> bool {
     let probes = [Design::OWN, Design::BATCHER]
         .map(|design| directory.join(design.folder()).join(Design::PROBES_FOLDER));
     !rows.is_empty()

@@ -30,6 +30,7 @@ pub(super) struct Recorder<'a, O> {
     pub latencies: Option<LatencyFile>,
     pub csv: &'a mut CsvFile,
     pub options: &'a Options,
+    pub keeps_node_logs: bool,
     /// The number of attempts at each run before the sweep was resumed, by run index.
     pub tried: &'a [u32],
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
@@ -102,6 +103,10 @@ impl<O: Observer> Recorder<'_, O> {
                 .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
         }
         if leaves_files && kept && record.is_ok() {
+            if !self.keeps_node_logs && record.warning().is_none() {
+                // The run has its result either way.
+                let _ = fs::remove_dir_all(job.directory.join(STORE_FOLDER).join("latest/node-logs"));
+            }
             self.check_space(&job.directory)?;
         }
         // Warn only once per sweep. The summary counts all runs that fell back.

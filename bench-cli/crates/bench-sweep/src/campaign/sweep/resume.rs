@@ -56,7 +56,7 @@ pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
 /// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
 /// is set. A run that failed for another reason is always repeated.
 fn is_final(record: &RunRecord, retry_failed: bool) -> bool {
-    record.is_ok() || record.is_result() && !retry_failed
+    record.is_ok() || (record.is_result() || record.storm().is_some()) && !retry_failed
 }
 
 /// Returns the runs that resuming skips, with their records.

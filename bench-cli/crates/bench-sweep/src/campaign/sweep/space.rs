@@ -4,8 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_test::options::shell;
 
-use super::{Keep, Options};
+use super::{Keep, Options, versions};
 use crate::engine::Backend;
 use crate::preflight::machine;
 use crate::record::RunRecord;
@@ -26,7 +27,23 @@ pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
     const MIN_BYTES: u64 = 20_000_000;
     // Runs in this process have no files, so that `--keep` would not help.
     let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
-    let bytes = kept().next().map(|_| size_of(&options.directory)).filter(|&bytes| bytes >= MIN_BYTES)?;
+    let earlier = versions::earlier(&options.directory);
+    let of_earlier: u64 = earlier.iter().map(|version| size_of(version)).sum();
+    let bytes = if kept().next().is_some() || of_earlier > 0 { size_of(&options.directory) } else { 0 };
+    if bytes + of_earlier < MIN_BYTES {
+        return None;
+    }
+    if !earlier.is_empty() {
+        let names: Vec<String> = earlier.iter().map(|version| shell::path(version).to_string()).collect();
+        return Some(format!(
+            "{} takes {} MB, and {} {} MB; to delete those:\n    rm -r {}",
+            options.directory.display(),
+            bytes / 1_000_000,
+            count(earlier.len(), "earlier version"),
+            of_earlier / 1_000_000,
+            names.join(" ")
+        ));
+    }
     let advice = match kept().any(RunRecord::is_ok) {
         true => "--keep failed keeps less",
         false => "--keep none keeps less",

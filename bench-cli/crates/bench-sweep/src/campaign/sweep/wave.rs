@@ -29,12 +29,14 @@ pub(crate) struct Part {
     pub spec: SweepSpec,
     pub runs: Runs,
     pub options: Options,
-    /// The number of messages at which a run is cut short.
+    /// The number of messages at which a short run ends.
     pub max_messages: Option<u64>,
     /// For a check: the limits whose first miss decides it.
     pub ends_at_miss: Option<Limits>,
     /// Whether its runs no longer start once a check has missed.
     pub needs_check: bool,
+    /// Whether a run that is ok keeps the logs of its nodes, which may be most of its files.
+    pub keeps_node_logs: bool,
     /// What tells its runs from those of other parts, as the end of their names.
     pub remark: String,
 }
@@ -175,6 +177,7 @@ async fn run(
             latencies: latencies.take(),
             csv,
             options: &part.options,
+            keeps_node_logs: part.keeps_node_logs,
             tried: &tried,
             unsized_runs: if too_large || !recorders.is_empty() { 0 } else { jobs.len() },
             records: std::mem::take(records),

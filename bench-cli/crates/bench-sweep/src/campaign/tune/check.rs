@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
-use crate::analysis::advice::{Assessed, PROOF, Verdict};
-use crate::analysis::passing::{Judge, Judgement, NextRun};
+use crate::analysis::advice::{Assessed, Verdict};
+use crate::analysis::passing::{Judgement, NextRun};
+use crate::analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{self, Design, Purpose};
 use crate::analysis::{Advice, Series, SweepRuns, Warning};
@@ -16,16 +17,14 @@ use crate::record::RunRecord;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::{Limits, Names, SweepSpec};
 
-/// The number of runs in the first batch of a check.
-const FIRST_CHECK_RUNS: u32 = 4;
-
 /// A check in progress.
 pub(super) struct Check {
     pub leader: usize,
     /// Its repetitions are the runs that have been asked for so far.
     pub sweep: SweepSpec,
     folder: PathBuf,
-    had_headroom: bool,
+    /// Where there is room, should the fresh runs show none here.
+    other_room: Room,
 }
 
 /// What the runs of a check show so far.
@@ -61,12 +60,12 @@ impl Tuner<'_> {
         )))?;
         let planned = self.spec.sweep.grid.repetitions;
         // Start with a few runs, since a bad configuration usually fails early.
-        let mut sweep =
-            self.race.space.sweep_of(std::iter::once(&candidate.point), planned.min(FIRST_CHECK_RUNS));
+        let mut sweep = self.race.space.sweep_of(std::iter::once(&candidate.point), planned.min(FRESH_RUNS));
         sweep.engine = self.spec.sweep.engine;
         sweep.seed = sweep.seed.wrapping_sub(u64::from(planned) * (self.checks.len() as u64 + 1));
         let folder = check_folder(&attempts.checks, &sweep);
-        Ok(Check { leader, sweep, folder, had_headroom: self.race.has_headroom(leader) })
+        let other_room = if self.race.has_headroom(leader) { Room::Elsewhere } else { Room::Nowhere };
+        Ok(Check { leader, sweep, folder, other_room })
     }
 
     /// Returns the number of runs that `check` should have next, unless its `fresh` ones are enough.
@@ -74,13 +73,19 @@ impl Tuner<'_> {
         let limits = self.spec.limits;
         let asked = check.sweep.grid.repetitions;
         let planned = self.spec.sweep.grid.repetitions;
-        if asked < planned && are_within(&limits, fresh) {
+        if asked < planned && self.judgement(fresh).is_within_limits() {
             return Some(planned.min(2 * asked));
         }
-        // Close to a limit, a prediction interval needs more runs.
-        let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
-        (!check.had_headroom && asked < most && needs_more_runs(&limits, fresh))
-            .then(|| most.min(asked + FIRST_CHECK_RUNS))
+        let affordable = self.unspent(0).try_into().unwrap_or(u32::MAX);
+        let is_open = fresh.len() >= asked as usize
+            && rule(fresh, check.other_room, &limits, &self.race.judge) == Ruling::NeedsMoreRuns;
+        (is_open && asked < affordable).then(|| affordable.min(asked + FRESH_RUNS))
+    }
+
+    /// Judges those of `records` that say something about the node. Further runs take the place of the others.
+    fn judgement(&self, records: &[RunRecord]) -> Judgement {
+        let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
+        self.race.judge.judge(&self.spec.limits, &results, NextRun::Unknown)
     }
 
     /// Judges the runs that `check` has, and asks for more if they do not decide it.
@@ -107,20 +112,14 @@ impl Tuner<'_> {
         let Some(assessed) = assess(&fresh, limits) else {
             return Ok(if is_cut { Checked::Unfinished } else { Checked::Refuted });
         };
-        // A candidate that was chosen for its headroom must keep it. Any other needs its prediction interval.
-        let next_run = if self.race.has_headroom(check.leader) && !is_cut {
-            NextRun::Within
-        } else if check.had_headroom {
-            NextRun::Unknown
-        } else {
-            NextRun::from(assessed.verdict)
-        };
-        let judgement = judge_results(&self.race.judge, &limits, &fresh, next_run);
+        let room =
+            if self.race.has_headroom(check.leader) && !is_cut { Room::Here } else { check.other_room };
+        let judgement = self.judgement(&fresh);
         let assessed = named_as_searched(assessed, self.race.records(), &fresh[0]);
-        if judgement == Judgement::Passed {
+        if rule(&fresh, room, &limits, &self.race.judge) == Ruling::Confirmed {
             let mut sweep = check.sweep.clone();
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
-            let configuration = Assessed { verdict: judgement.verdict(), ..assessed };
+            let configuration = Assessed { verdict: Verdict::Pass, ..assessed };
             return Ok(Checked::Confirmed(Box::new(Recommendation { configuration, sweep })));
         }
         if is_cut && judgement.is_within_limits() {
@@ -160,21 +159,6 @@ pub(crate) fn check_folder(stored: &[runs::Check], sweep: &SweepSpec) -> PathBuf
         spec == *sweep
     });
     same.map_or_else(|| runs::Check::folder_name(stored.len() + 1).into(), |check| check.folder.clone())
-}
-
-/// Judges those of `records` that say something about the node. Further runs take the place of the others.
-fn judge_results(judge: &Judge, limits: &Limits, records: &[RunRecord], next_run: NextRun) -> Judgement {
-    let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
-    judge.judge(limits, &results, next_run)
-}
-
-fn are_within(limits: &Limits, records: &[RunRecord]) -> bool {
-    judge_results(&Judge::default(), limits, records, NextRun::Unknown).is_within_limits()
-}
-
-fn needs_more_runs(limits: &Limits, records: &[RunRecord]) -> bool {
-    are_within(limits, records)
-        && assess(records, *limits).is_some_and(|assessed| assessed.verdict == Verdict::Unclear)
 }
 
 /// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run failed or lacks

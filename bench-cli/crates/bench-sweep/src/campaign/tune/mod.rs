@@ -60,6 +60,7 @@ use super::answer::waves;
 use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult, folder, ledger};
 use crate::analysis::advice::{Assessed, PROOF};
 use crate::analysis::plan::Wave;
+use crate::analysis::plan::check::FRESH_RUNS;
 use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::analysis::{Metric, SweepRuns};
 use crate::engine::{Backend, Engine};
@@ -133,14 +134,11 @@ pub struct Outlook {
     pub each: Duration,
 }
 
-/// The maximum number of configurations to check before giving up.
-const MAX_CHECKS: usize = 4;
-
 /// Returns the default number of runs per check. Runs in real time are slow, so they get only four.
 pub const fn check_runs(engine: EngineKind) -> u32 {
     match engine {
         EngineKind::Simulated => PROOF as u32,
-        EngineKind::Embedded | EngineKind::Maelstrom => 4,
+        EngineKind::Embedded | EngineKind::Maelstrom => FRESH_RUNS,
     }
 }
 

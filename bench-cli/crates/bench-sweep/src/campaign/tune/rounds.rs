@@ -9,8 +9,9 @@ use bench_harness::plural::count;
 
 use super::check::{Check, Checked};
 use super::race::Next;
-use super::{Ending, MAX_CHECKS, Tuner};
+use super::{Ending, Tuner};
 use crate::analysis::passing::Judge;
+use crate::analysis::plan::check::MAX_CHECKS;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{Series, SweepRuns, Warning};

@@ -18,6 +18,7 @@ use bench_test::options::shell;
 use bench_test::options::start_date::variables_of;
 use bench_test::process::orphans;
 use bench_test::program::PATH_WITHOUT_PYENV;
+use bench_test::runner::budget::Tally;
 use bench_test::store::maelstrom_log;
 use tokio::process::Command;
 
@@ -179,7 +180,7 @@ impl Engine {
             outcome,
             fallback,
         };
-        Ok(Ok(result.with_traffic(traffic).with_causes(causes)))
+        Ok(Ok(result.with_traffic(traffic).with_causes(causes).with_tally(Tally::read(&request.directory))))
     }
 
     /// Returns whether Maelstrom has yet to launch a node, whose log it opens first. Of a program that is not known to be

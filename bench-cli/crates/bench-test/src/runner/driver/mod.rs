@@ -34,7 +34,7 @@ use simtime::Schedule;
 pub(super) use self::liveness::Liveness;
 pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
-use super::budget::{self, Cut};
+use super::budget::{self, Ending, Tally};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::flood::FloodGuard;
@@ -76,7 +76,6 @@ pub(super) struct DriverStats {
     /// The nodes that answered `init` twice in a row.
     pub(super) repeated_inits: BTreeSet<NodeId>,
     pub(super) breaches: Vec<(NodeId, Breach)>,
-    pub(super) cut: Option<Cut>,
 }
 
 /// Drives a whole run, and kills all nodes before returning.
@@ -107,7 +106,10 @@ pub(super) fn drive(
         let messages = driver.run.message_counts().servers.sent;
         budget::report_interruption(&spec.directory, messages, driver.run.history());
     }
-    let cut = driver.cut;
+    if driver.max_messages.is_some() || driver.tally.has_ended_early() && crate::process::orphans::is_marked()
+    {
+        driver.tally.write(&spec.directory)?;
+    }
     recording.injections = driver.injections();
     driver.drain_stderr(driver.names.nodes());
     let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
@@ -142,7 +144,6 @@ pub(super) fn drive(
         liveness,
         repeated_inits,
         breaches,
-        cut,
     })
 }
 
@@ -215,9 +216,9 @@ struct Driver<'a> {
     journal: Journal,
     flood: FloodGuard,
     forwarding: ForwardingGuard<'a>,
-    /// The number of messages between nodes at which a sweep wants the clients to stop.
+    /// The number of messages between nodes at which a sweep wants the run to end.
     max_messages: Option<u64>,
-    cut: Option<Cut>,
+    tally: Tally,
     log: &'a mut Log,
     /// When each node last answered `init`.
     initialised: Vec<Option<Time>>,
@@ -269,7 +270,7 @@ impl<'a> Driver<'a> {
             flood: FloodGuard::new(count),
             forwarding: ForwardingGuard::new(spec),
             max_messages: None,
-            cut: None,
+            tally: Tally::default(),
             log,
             initialised: vec![None; count],
             repeated_inits: BTreeSet::new(),
@@ -313,7 +314,14 @@ impl<'a> Driver<'a> {
             }
             let now = self.now();
             if let Some(set_up) = set_up {
-                self.enforce_budget(now, start + set_up);
+                let messages = self.run.message_counts().servers.sent;
+                let is_recovering = *self.run.phase() != RunPhase::Main;
+                self.tally.update(
+                    messages,
+                    now.saturating_since(start + set_up),
+                    is_recovering,
+                    self.max_messages,
+                )?;
             }
             self.run.handle_timeout(now);
             let begins = set_up.is_none() && *self.run.phase() == RunPhase::Main;
@@ -359,14 +367,23 @@ impl<'a> Driver<'a> {
         Ok(set_up.unwrap_or_default())
     }
 
-    /// Stops the clients, whose first operation was at `begin`, once the nodes have sent all messages of their budget.
-    fn enforce_budget(&mut self, now: Time, begin: Time) {
-        let Some(max_messages) = self.max_messages else { return };
-        let messages = self.run.message_counts().servers.sent;
-        if messages >= max_messages && self.cut.is_none() && *self.run.phase() == RunPhase::Main {
-            self.cut = Some(Cut { after: now.saturating_since(begin), messages });
-            self.run.cut_short(now);
+    fn ensure_no_storm(&mut self) -> Result<(), RunError> {
+        let counts = self.run.message_counts();
+        let sent = counts.servers.sent + self.flood.batched();
+        // An operation has two events, unless it is pending.
+        let operations = self.run.history().events().len() as u64 / 2;
+        self.forwarding.check(sent, operations, &self.journal)?;
+        if let Clock::Simulated(_) = self.clock {
+            let busiest = || self.names.of(self.flood.busiest(&self.names));
+            message_storm::ensure_no_storm(
+                self.spec.names.len(),
+                sent,
+                counts.request_delays.count,
+                self.now().saturating_since(Time::ZERO),
+                busiest,
+            )?;
         }
+        Ok(())
     }
 
     /// Waits until the harness's next deadline or `limit` is reached, or until a node's pipe is ready. Then
@@ -379,22 +396,10 @@ impl<'a> Driver<'a> {
         if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
             return Err(io::Error::new(io::ErrorKind::TimedOut, "the run has reached its deadline").into());
         }
-        let counts = self.run.message_counts();
-        let sent = counts.servers.sent + self.flood.batched();
-        // An operation has two events, unless it is pending.
-        let operations = self.run.history().events().len() as u64 / 2;
-        self.forwarding.check(sent, operations, &self.journal)?;
         if let Clock::Simulated(_) = self.clock {
             self.log.heartbeat(self.now());
-            let busiest = || self.names.of(self.flood.busiest(&self.names));
-            message_storm::ensure_no_storm(
-                self.spec.names.len(),
-                sent,
-                counts.request_delays.count,
-                self.now().saturating_since(Time::ZERO),
-                busiest,
-            )?;
         }
+        self.ensure_no_storm().inspect_err(|_| self.tally.ending = Ending::Storm)?;
         for &node in &ready {
             if self.nodes.process(node).flush() == 0 {
                 self.run.resume(self.now(), node);

@@ -1,4 +1,5 @@
 //! Finds the batch timeout among a node's durations: doubles each in a short run, and sees which one matters most.
+//! If values wait in the nodes, but for none of the doubled ones, it also shortens each.
 
 mod trials;
 
@@ -53,20 +54,20 @@ pub struct Found {
     pub timer: Timer,
     /// For the user. Without a timer, they are the evidence.
     pub notes: Vec<String>,
-    /// Whether the figures of a short run of the node as it is written have been printed.
-    pub has_shown_figures: bool,
+    /// Whether runs have shown that values wait for the timer.
+    pub delays_values: bool,
 }
 
 impl Found {
     fn batch_timer(notes: Vec<String>) -> Found {
-        Found { timer: Timer::Batch, notes, has_shown_figures: false }
+        Found { timer: Timer::Batch, notes, delays_values: false }
     }
 
     fn no_timer(evidence: &str) -> Found {
         Found {
             timer: Timer::None,
             notes: vec![format!("no batch timeout: {evidence}")],
-            has_shown_figures: false,
+            delays_values: false,
         }
     }
 
@@ -79,7 +80,7 @@ impl Found {
     }
 }
 
-/// The change of the [`Cost`] when a constant is doubled.
+/// The change of the [`Cost`] when a constant gets longer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Effect<'a> {
     pub constant: &'a Constant,
@@ -93,7 +94,6 @@ struct Experiment<'a> {
     effects: Vec<Effect<'a>>,
     /// A note on a constant that could not be tried.
     untried: Option<String>,
-    has_shown_figures: bool,
 }
 
 impl Effect<'_> {
@@ -122,7 +122,7 @@ impl Effect<'_> {
     pub fn describe(&self) -> String {
         let percent = |change: f64| format!("{:+.0} %", 100.0 * change.exp_m1());
         format!(
-            "doubled: msgs/op {}, latency {}",
+            "if longer: msgs/op {}, latency {}",
             percent(self.change.messages),
             percent(self.change.latency)
         )
@@ -145,9 +145,6 @@ impl Source {
                 (Found::batch_timer(Vec::new()), None)
             }
             (_, []) => (Found::no_timer("the source has no constant that could be one"), None),
-            (Effort::ReadOnly, &[constant]) => {
-                (Found::batch_timer(Vec::new()), Some(self.as_timeout(constant)?))
-            }
             (Effort::ReadOnly, all) => {
                 let note =
                     format!("the batch timeout would be found among:{}", self.list(BATCH_TIMEOUT, all));
@@ -186,15 +183,15 @@ impl Source {
     }
 
     fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {
-        let Experiment { effects, untried, has_shown_figures } = self.experiment(conditions)?;
+        let Experiment { effects, untried } = self.experiment(conditions)?;
         let Some((best, others)) = effects.split_first() else {
             if self.mentions_variable() {
-                return Ok((Found { has_shown_figures, ..Found::batch_timer(Vec::new()) }, None));
+                return Ok((Found::batch_timer(Vec::new()), None));
             }
             let mut found =
                 Found::no_timer("doubling none of the node's durations changes its messages or its latency");
             found.notes.extend(untried);
-            return Ok((Found { has_shown_figures, ..found }, None));
+            return Ok((found, None));
         };
         // In real time, the timers of each launch have other phases, which can move a short run's latency by a quarter.
         let is_beyond_noise = |other: &&Effect<'_>| {
@@ -205,7 +202,10 @@ impl Source {
             .filter(is_beyond_noise)
             .map(|other| format!("also matters: --vary {}", self.described(other)))
             .collect();
-        Ok((Found { timer: Timer::Batch, notes, has_shown_figures }, Some(self.as_timeout(best.constant)?)))
+        Ok((
+            Found { timer: Timer::Batch, notes, delays_values: best.adds_latency() },
+            Some(self.as_timeout(best.constant)?),
+        ))
     }
 
     fn described(&self, effect: &Effect<'_>) -> String {
@@ -250,6 +250,28 @@ impl Source {
         })
     }
 
+    /// Finds the timers that values wait for only if they are shorter than `wait_ms`. A batch that is full sooner hides them.
+    fn effects_of_shortening<'a>(
+        &self,
+        constants: &[&'a Constant],
+        wait_ms: u64,
+        conditions: &Conditions<'_>,
+        clock: ClockKind,
+    ) -> anyhow::Result<Vec<Effect<'a>>> {
+        const MAX_FACTOR: f64 = 0.25;
+        let mut trials = Vec::new();
+        for constant in constants {
+            let to_half_of_wait = constant.ms().map_or(MAX_FACTOR, |ms| wait_ms as f64 / 2.0 / ms);
+            trials.push(Trial::Scaled(constant, to_half_of_wait.min(MAX_FACTOR)));
+        }
+        let changes = self.compare(Trial::AsWritten, &trials, conditions, clock)?.changes;
+        let effects = constants
+            .iter()
+            .zip(changes)
+            .filter_map(|(constant, change)| Some(Effect { constant, change: change.ok()?.reversed() }));
+        Ok(ranked(effects.filter(Effect::adds_latency).collect(), clock))
+    }
+
     /// Doubles each candidate, unless the node reads the variable. Fails if the user has to choose.
     fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<Experiment<'_>> {
         let all = self.candidates();
@@ -267,13 +289,20 @@ impl Source {
             }
         }
         ensure!(all.len() <= MAX_CANDIDATES, ask("the node has too many durations to try each", &all));
-        let trials: Vec<Trial<'_>> = all.iter().copied().map(Trial::Doubled).collect();
-        let Comparison { changes, has_shown_figures } =
-            self.compare(Trial::AsWritten, &trials, conditions, clock)?;
+        let trials: Vec<Trial<'_>> = all.iter().map(|constant| Trial::Scaled(constant, 2.0)).collect();
+        let Comparison { changes, wait_ms } = self.compare(Trial::AsWritten, &trials, conditions, clock)?;
         let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
             Some(Effect { constant, change: *change.as_ref().ok()? })
         };
-        let effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
+        let mut effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
+        if let Some(wait_ms) = wait_ms
+            && !effects.iter().any(Effect::adds_latency)
+        {
+            let shortened = self.effects_of_shortening(&all, wait_ms, conditions, clock)?;
+            if !shortened.is_empty() {
+                effects = shortened;
+            }
+        }
         let untried = all.iter().zip(changes).find_map(|(constant, change)| {
             Some(format!("`{}` could not be doubled: {:#}", self.code(constant, None), change.err()?))
         });
@@ -293,7 +322,7 @@ impl Source {
                 )
             );
         }
-        Ok(Experiment { effects, untried, has_shown_figures })
+        Ok(Experiment { effects, untried })
     }
 }
 

@@ -17,7 +17,9 @@ use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
 use crate::parallel::{cores, in_parallel};
-use crate::runner::{Measurements, RunControl, budget, execute, probe};
+use crate::routes;
+use crate::runner::budget::{Ending, Tally};
+use crate::runner::{RunControl, budget, execute, probe};
 use crate::signals;
 use crate::source::builds::unreached;
 use crate::source::constant::Constant;
@@ -37,7 +39,7 @@ const MAX_STRETCH_IN_REAL_TIME: f64 = 2.5;
 /// A long trial lowers the rate to cost no more than a short one, but keeps this many operations per second to batch.
 const MIN_RATE: f64 = 25.0;
 
-/// A trial's clients stop once the nodes have sent this many messages for each planned operation. That is over three times
+/// A trial ends once the nodes have sent this many messages for each planned operation. That is over three times
 /// the highest limit of a challenge, and a node that sends more would take minutes for its trials.
 const MAX_MESSAGES_PER_OPERATION: f64 = 100.0;
 
@@ -63,6 +65,11 @@ impl Cost {
         }
     }
 
+    /// Returns the change in the other direction.
+    pub fn reversed(self) -> Cost {
+        Cost { messages: -self.messages, latency: -self.latency }
+    }
+
     /// Batching trades messages for latency, so changes in the other direction do not count.
     pub fn size(self) -> f64 {
         (-self.messages).max(0.0) + self.latency.max(0.0)
@@ -73,7 +80,8 @@ impl Cost {
 #[derive(Clone, Copy)]
 pub(super) enum Trial<'a> {
     AsWritten,
-    Doubled(&'a Constant),
+    /// The constant is multiplied by this factor.
+    Scaled(&'a Constant, f64),
     /// The node's environment has this batch timeout, in milliseconds.
     Variable(u32),
 }
@@ -81,9 +89,9 @@ pub(super) enum Trial<'a> {
 impl Trial<'_> {
     /// Returns how many times as long as a short trial this one should last.
     fn stretch(&self) -> f64 {
-        let Trial::Doubled(constant) = self else { return 1.0 };
-        let doubled_seconds = 2.0 * constant.ms().unwrap_or_default() / 1e3;
-        (PERIODS * doubled_seconds / OPERATIONS.as_secs_f64()).max(1.0)
+        let Trial::Scaled(constant, factor) = self else { return 1.0 };
+        let seconds = factor * constant.ms().unwrap_or_default() / 1e3;
+        (PERIODS * seconds / OPERATIONS.as_secs_f64()).max(1.0)
     }
 
     fn is_long(&self) -> bool {
@@ -95,11 +103,25 @@ impl Trial<'_> {
 struct Figures {
     msgs_per_op: f64,
     latencies: Option<Quantiles>,
-    /// Whether it has used up its messages. A timer then has a larger share of them than in a whole run.
-    is_cut_short: bool,
+    /// How long values wait in each node, if they do.
+    wait_ms: Option<u64>,
+    /// Whether it has used up its messages, so that `msgs_per_op` is extrapolated.
+    is_over_budget: bool,
 }
 
 impl Figures {
+    fn extrapolated(tally: Tally, settings: &Settings) -> Figures {
+        let stretch =
+            (settings.time_limit + settings.recovery).as_millis() as f64 / tally.elapsed_ms.max(1) as f64;
+        let operations = settings.rate * settings.time_limit.as_secs_f64();
+        Figures {
+            msgs_per_op: tally.messages as f64 * stretch / operations,
+            latencies: None,
+            wait_ms: None,
+            is_over_budget: true,
+        }
+    }
+
     fn log_messages(&self) -> f64 {
         self.msgs_per_op.max(1e-3).ln()
     }
@@ -111,7 +133,7 @@ impl Figures {
 
     fn describe(&self) -> String {
         let latencies = self.latencies.map(|ms| format!(", median {} ms, max {} ms", ms.median, ms.max));
-        let remark = if self.is_cut_short { " (cut short)" } else { "" };
+        let remark = if self.is_over_budget { ", had it gone on at its first rate" } else { "" };
         format!("{:.2} msgs/op{}{remark}", self.msgs_per_op, latencies.unwrap_or_default())
     }
 }
@@ -120,7 +142,9 @@ impl Figures {
 pub(super) struct Comparison {
     /// One for each variant.
     pub changes: Vec<anyhow::Result<Cost>>,
-    pub has_shown_figures: bool,
+
+    /// How long values wait in each node of the baseline, if they do.
+    pub wait_ms: Option<u64>,
 }
 
 /// A trial with the settings of its run.
@@ -152,8 +176,10 @@ impl Source {
             plan.push((baseline, &long));
         }
         let edits = self.edits(conditions.values)?;
-        let has_shown_figures = matches!(baseline, Trial::AsWritten) && edits.is_empty() && !self.is_quiet;
-        let mut results = self.run_trials(&plan, &edits, conditions, clock, has_shown_figures)?.into_iter();
+        let is_first_round = !matches!(variants, [Trial::Scaled(_, ..1.0), ..]);
+        let shows_figures =
+            matches!(baseline, Trial::AsWritten) && is_first_round && edits.is_empty() && !self.is_quiet;
+        let mut results = self.run_trials(&plan, &edits, conditions, clock, shows_figures)?.into_iter();
         let short_baseline = match results.next().context("no trial has run")? {
             Ok(figures) => figures,
             Err(error) => {
@@ -176,7 +202,7 @@ impl Source {
             Some(Err(error)) if trial.is_long() => Err(anyhow!("the node failed in a longer run: {error:#}")),
             _ => Ok(Cost::between(&short_baseline, &figures?)),
         });
-        Ok(Comparison { changes: changes.collect(), has_shown_figures })
+        Ok(Comparison { changes: changes.collect(), wait_ms: short_baseline.wait_ms })
     }
 
     /// Builds and runs the trials of `plan`. If the first fails, its error is the only result.
@@ -257,8 +283,8 @@ impl Source {
             node.env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
             node.env.push((BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
         }
-        if let Trial::Doubled(constant) = trial {
-            node.bin = self.built(&[edits.to_vec(), constant.doubled()?].concat(), false)?;
+        if let Trial::Scaled(constant, factor) = trial {
+            node.bin = self.built(&[edits.to_vec(), constant.scaled(factor)?].concat(), false)?;
             ensure!(
                 self.checksum(&base).is_none_or(|same| self.checksum(&node.bin) != Some(same)),
                 unreached("that constant")
@@ -300,10 +326,7 @@ impl Source {
     }
 
     fn figures(&self, node: NodeCommand, settings: &Settings, clock: ClockKind) -> anyhow::Result<Figures> {
-        let measured = measure(&self.folder, node, settings.clone(), clock)?;
-        let msgs_per_op = measured.msgs_per_op().context("the node was sent no operation")?;
-        let is_cut_short = measured.server_messages >= max_messages(settings);
-        Ok(Figures { msgs_per_op, latencies: measured.stable_latencies, is_cut_short })
+        measure(&self.folder, node, settings.clone(), clock)
     }
 }
 
@@ -334,10 +357,8 @@ fn long_settings(short: &Settings, stretch: f64, clock: ClockKind) -> Settings {
 }
 
 fn max_messages(settings: &Settings) -> u64 {
-    /// So many messages take about a second to simulate, so cutting them short would save nothing.
-    const MIN_MESSAGES: u64 = 30_000;
     let operations = settings.rate * settings.time_limit.as_secs_f64();
-    MIN_MESSAGES.max((MAX_MESSAGES_PER_OPERATION * operations) as u64)
+    budget::MIN_MESSAGES.max((MAX_MESSAGES_PER_OPERATION * operations) as u64)
 }
 
 pub(super) fn fastest_clock() -> ClockKind {
@@ -350,7 +371,7 @@ fn measure(
     node: NodeCommand,
     settings: Settings,
     clock: ClockKind,
-) -> anyhow::Result<Measurements> {
+) -> anyhow::Result<Figures> {
     let mut folder = tempfile::Builder::new().prefix("trial-").tempdir_in(tree::parent(builds))?;
     std::fs::write(folder.path().join(budget::FILE), max_messages(&settings).to_string())?;
     let config = TestConfig {
@@ -372,6 +393,15 @@ fn measure(
     );
     // The error names a log.
     folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
-    run.result?;
-    Ok(run.measurements)
+    if let Some(tally) = Tally::read(folder.path()).filter(|tally| tally.ending == Ending::OverBudget) {
+        return Ok(Figures::extrapolated(tally, &config.settings));
+    }
+    let result = run.result?;
+    let routes = routes::exist_in(&result.history).then(|| routes::follow(&result.history, &result.journal));
+    Ok(Figures {
+        msgs_per_op: run.measurements.msgs_per_op().context("the node was sent no operation")?,
+        latencies: run.measurements.stable_latencies,
+        wait_ms: routes.and_then(|routes| routes.ok()?.wait_in_each_node_ms()),
+        is_over_budget: false,
+    })
 }

@@ -72,8 +72,11 @@ fn the_line_is_followed_beyond_both_ends_of_the_grid_and_into_a_narrow_window() 
         (|ms| (7000.0 / ms, 2.2 * ms), 380..=430),
     ];
     for (model, expected) in cases {
-        let (timeout, runs) = follow(120, 1, &|run| measure(run, model, 0.01));
-        assert!(timeout.is_some_and(|ms| expected.contains(&ms)) && runs < 15, "{timeout:?} {runs}");
+        let answers: Vec<_> =
+            (1..=15).map(|seed| follow(120, seed, &|run| measure(run, model, 0.01))).collect();
+        let timeout = spread(answers.iter().map(|(timeout, _)| timeout.unwrap() as f64).collect())[1];
+        let runs = spread(answers.iter().map(|(_, runs)| *runs as f64).collect())[1];
+        assert!(expected.contains(&(timeout as u64)) && runs < 15.0, "{answers:?}");
     }
 }
 

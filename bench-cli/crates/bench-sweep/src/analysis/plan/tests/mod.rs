@@ -102,13 +102,28 @@ fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
 }
 
 #[test]
-fn a_short_run_that_only_lacked_time_is_no_failure() {
-    let sweep = Sweep::with_timer(500, 1).finished(&quiet(|ms| (go_node(ms).0, 4.0 * ms)));
-    let attempts = sweep.attempts.attempts();
-    assert!(
-        attempts.iter().any(|attempt| attempt.purpose == Purpose::Probe && attempt.record.has_lost_values())
-    );
-    assert!(sweep.attempts.failures().is_empty() && sweep.answer_ms().is_some(), "{:?}", sweep.waves);
+fn a_value_that_only_a_short_run_loses_is_a_failure() {
+    let sweep = Sweep::with_timer(120, 1).finished(&|run| {
+        assert_eq!(run.settings.recovery.as_secs(), 10);
+        let is_look = run.settings.time_limit.as_secs() == 3;
+        let record = quiet(go_node)(run);
+        if is_look { with_lost_values(record) } else { record }
+    });
+    let purposes: Vec<Purpose> =
+        sweep.attempts.failures().iter().map(|failure| failure.attempt.purpose).collect();
+    assert_eq!(purposes, [Purpose::Probe]);
+}
+
+#[test]
+fn a_queue_that_overflows_only_in_whole_runs_still_gets_an_answer() {
+    let mut sweep = Sweep::with_timer(50, 1);
+    sweep.question.freedom.skips_rest = true;
+    let sweep = sweep.finished(&|run| {
+        let overflows = run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
+        let record = quiet(go_node)(run);
+        if overflows { with_lost_values(record) } else { record }
+    });
+    assert!(sweep.answer_ms().is_some_and(|ms| (51..=300).contains(&ms)), "{:?}", sweep.waves);
 }
 
 #[test]

@@ -40,13 +40,11 @@ pub(crate) fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
     let seed = run.seed.unwrap_or(u64::from(run.repetition)) % (1 << 40);
     let median = Duration::from_millis((median * of_median * (1.0 + noise * normal(2 * seed))) as u64);
     let max = median.mul_f64(1.45);
-    let lacks_time = seconds < 20.0 && max > run.settings.recovery;
-    let record = RunRecord { run, ..example(100, 1) }.with(|record| {
+    RunRecord { run, ..example(100, 1) }.with(|record| {
         record.metrics_mut().msgs_per_op = Some(messages * of_messages * (1.0 + 0.01 * normal(2 * seed + 1)));
         record.stable_mut().p50 = median;
         record.stable_mut().max = max;
-    });
-    if lacks_time { with_lost_values(record) } else { record }
+    })
 }
 
 pub(crate) fn with_lost_values(record: RunRecord) -> RunRecord {

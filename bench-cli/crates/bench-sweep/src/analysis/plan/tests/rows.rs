@@ -64,6 +64,7 @@ impl Sweep {
             can_search: true,
             batched: Some(batched),
             ends_at_failure: true,
+            earlier_answer_ms: None,
             spec,
         };
         Sweep { question, attempts, waves: Vec::new(), first_answer: None, abridged: None }

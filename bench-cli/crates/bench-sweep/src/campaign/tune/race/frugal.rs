@@ -7,10 +7,8 @@
 use super::{Next, Race};
 use crate::analysis::Metric;
 use crate::analysis::conclusions::MIN_GAIN;
+use crate::analysis::plan::AIMED_LOAD;
 use crate::campaign::tune::space::Configuration;
-
-/// The load to aim for. It is just below 1, so that most attempts pass.
-const TARGET_LOAD: f64 = 0.985;
 
 /// The number of runs, checks included, after which no new candidate is tried.
 const MAX_RUNS: usize = 24;
@@ -142,7 +140,7 @@ impl Race {
     fn reach(&self, from: usize, to: usize) -> Option<f64> {
         let loads = self.candidates[from].loads.iter().zip(&self.candidates[to].loads);
         let rising = loads.filter(|(near, far)| far > near && far.is_finite());
-        rising.map(|(near, far)| (TARGET_LOAD - near) / (far - near)).min_by(f64::total_cmp)
+        rising.map(|(near, far)| (AIMED_LOAD - near) / (far - near)).min_by(f64::total_cmp)
     }
 
     /// Estimates the score at a multiple of the way from `from` to `to`. The harmonic mean is exact if messages are

@@ -1,0 +1,44 @@
+//! The one rule by which fresh runs confirm a value, for `sweep`, its forecasts and `tune`.
+
+use crate::analysis::Series;
+use crate::analysis::advice::assess;
+use crate::analysis::passing::{Judge, Judgement, NextRun};
+use crate::record::RunRecord;
+use crate::spec::Limits;
+
+/// A check begins with this many runs, and grows by as many.
+pub(crate) const FRESH_RUNS: u32 = 4;
+const MAX_FRESH_RUNS: usize = 12;
+pub(crate) const MAX_CHECKS: usize = 5;
+
+/// Which value leaves room below the limits, by all runs of a search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Room {
+    Here,
+    Elsewhere,
+    /// The prediction interval of the fresh runs must decide.
+    Nowhere,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ruling {
+    Confirmed,
+    NeedsMoreRuns,
+    Rejected,
+}
+
+pub(crate) fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Judge) -> Ruling {
+    let next_run = match (room, Series::group(fresh).first()) {
+        (Room::Here, _) => NextRun::Within,
+        (Room::Nowhere, Some(series)) => assess(series, limits)[0].verdict.into(),
+        _ => NextRun::Unknown,
+    };
+    let results: Vec<&RunRecord> = fresh.iter().filter(|record| record.is_result()).collect();
+    match judge.judge(limits, &results, next_run) {
+        Judgement::Passed => Ruling::Confirmed,
+        Judgement::WithinSoFar if room == Room::Nowhere && fresh.len() < MAX_FRESH_RUNS => {
+            Ruling::NeedsMoreRuns
+        }
+        _ => Ruling::Rejected,
+    }
+}

@@ -1,0 +1,82 @@
+//! The runs with partitions, and whether a failure in one is the fault of the node or of a patch.
+
+use bench_test::causes::Habit;
+
+use super::{Attempt, Purpose, SweepRuns};
+use crate::analysis::conclusions::with_partitions;
+use crate::analysis::plan::check::FRESH_RUNS;
+use crate::record::RunRecord;
+use crate::spec::RunSpec;
+
+impl SweepRuns {
+    fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.attempts_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::Partitions && attempt.design == self.design)
+    }
+
+    fn failed_attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.attempts_with_partitions().filter(|attempt| !attempt.record.is_ok() && attempt.is_result())
+    }
+
+    pub(crate) fn has_run_with_partitions(&self) -> bool {
+        self.attempts_with_partitions().next().is_some()
+    }
+
+    /// Finds an attempt whose timeout is longer than a partition, so that its batches may have missed them all.
+    pub(crate) fn slower_than_partitions(&self) -> Option<Attempt<'_>> {
+        self.attempts_with_partitions().find(|attempt| {
+            let run = &attempt.record.run;
+            run.batch_timeout.is_some_and(|timeout| timeout > run.settings.nemesis.interval)
+        })
+    }
+
+    /// Returns the repetition that the configuration of `run`, which has partitions, still needs.
+    ///
+    /// Clients that wait for a peer stop at the first partition, so such a node needs several runs.
+    pub(crate) fn next_with_partitions(&self, run: &RunSpec) -> Option<u32> {
+        let Some(record) = self.partitioned(run) else { return Some(1) };
+        let made = self.attempts_with_partitions().map(|attempt| &attempt.record.run);
+        let last = made
+            .filter(|made| made.configuration() == run.configuration())
+            .map(|made| made.repetition)
+            .max()?;
+        let clients_wait = self.grid().iter().any(|row| row.causes().of(Habit::ClientWaits).is_some());
+        (record.is_ok() && clients_wait && last < FRESH_RUNS).then_some(last + 1)
+    }
+
+    /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
+    pub fn partitioned(&self, run: &RunSpec) -> Option<&RunRecord> {
+        let last = self.attempts_with_partitions().filter(|attempt| attempt.retried.is_none());
+        let mut records = self.failed_attempts_with_partitions().chain(last).map(|attempt| attempt.record);
+        records.find(|record| record.run.configuration() == run.configuration())
+    }
+
+    /// Iterates over the failures with partitions that count against the design, and not just against one value.
+    pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.failed_attempts_with_partitions()
+            .filter(|attempt| !self.is_correct_as_written(&attempt.record.run))
+    }
+
+    /// Finds such a failure for the design that `run` measures without faults. One of the source as it is written comes first.
+    pub(crate) fn failure_of_design(&self, run: &RunSpec) -> Option<&RunRecord> {
+        let failed = self.failed_with_partitions().map(|attempt| attempt.record);
+        let of_design =
+            failed.filter(|failed| with_partitions(run).is_some_and(|run| failed.run.is_on_line_of(&run)));
+        of_design.min_by_key(|failed| !self.is_as_written(&failed.run))
+    }
+
+    /// Lists the failures with partitions on the line of `run` that the source, as it is written, does not have.
+    pub fn failures_of_patches(&self, run: &RunSpec) -> Vec<&RunRecord> {
+        let failed = self.failed_attempts_with_partitions().map(|attempt| attempt.record);
+        let on_line =
+            failed.filter(|failed| with_partitions(run).is_some_and(|run| failed.run.is_on_line_of(&run)));
+        on_line.filter(|failed| self.is_correct_as_written(&failed.run)).collect()
+    }
+
+    /// Returns whether the source as it is written was correct with the settings of `run`, which has partitions.
+    fn is_correct_as_written(&self, run: &RunSpec) -> bool {
+        let mut runs = self.attempts_with_partitions().map(|attempt| &attempt.record.run);
+        let written = runs.find(|other| other.settings == run.settings && self.is_as_written(other));
+        written.and_then(|written| self.partitioned(written)).is_some_and(RunRecord::is_ok)
+    }
+}

@@ -1,0 +1,81 @@
+//! `tallies.csv`: the messages of short runs and of storms, and what they say about a whole run.
+
+use bench_harness::settings::Settings;
+use bench_test::runner::budget::Tally;
+
+use super::side_table::SideRow;
+use super::{RunRecord, Status, cell};
+
+/// The name of the file in the folder of a sweep.
+pub const TALLIES_FILE: &str = "tallies.csv";
+
+const COLUMNS: [&str; 4] = ["ending", "messages", "messages_before_recovery", "elapsed_ms"];
+
+impl SideRow for Tally {
+    const FILE: &'static str = TALLIES_FILE;
+    const MARK: &'static str = COLUMNS[0];
+
+    fn of(record: &RunRecord) -> Option<&Tally> {
+        record.measured.distribution.as_ref()?.tally()
+    }
+
+    fn columns() -> Vec<String> {
+        COLUMNS.map(str::to_owned).into()
+    }
+
+    fn fields(&self) -> Vec<String> {
+        let ending = serde_json::json!(self.ending).as_str().unwrap_or_default().to_owned();
+        let counts = [self.messages, self.messages_before_recovery, self.elapsed_ms];
+        [ending].into_iter().chain(counts.map(|count| count.to_string())).collect()
+    }
+
+    fn parse(fields: &[&str]) -> Result<Tally, String> {
+        Ok(Tally {
+            ending: serde_json::from_value(fields[0].trim().to_lowercase().into())
+                .map_err(|error| format!("column ending: {error}"))?,
+            messages: whole_number(fields, 1)?,
+            messages_before_recovery: whole_number(fields, 2)?,
+            elapsed_ms: whole_number(fields, 3)?,
+        })
+    }
+}
+
+fn whole_number(fields: &[&str], index: usize) -> Result<u64, String> {
+    let number = cell::number(fields[index]).ok().and_then(|number| number.parse().ok());
+    number.ok_or_else(|| format!("column {}: {:?} is not a whole number", COLUMNS[index], fields[index]))
+}
+
+/// Returns a number of operations that no run with these settings exceeds, with its final reads.
+pub(crate) fn max_operations(settings: &Settings) -> f64 {
+    let planned = settings.rate * settings.time_limit.as_secs_f64();
+    // Intervals are uniform from 0 to twice their mean, so their count has a variance of a third of its mean.
+    planned + 5.0 * (planned / 3.0).sqrt() + settings.client_count() as f64
+}
+
+impl RunRecord {
+    /// Returns the tally of a run that was ended because of its messages.
+    #[doc(hidden)]
+    pub fn storm(&self) -> Option<Tally> {
+        Tally::of(self)
+            .copied()
+            .filter(|tally| tally.has_ended_early() && self.measured.status == Status::RunnerFailed)
+    }
+
+    /// Returns the one figure that a storm proves: the fewest msgs/op that a whole run could have had.
+    #[doc(hidden)]
+    pub fn min_msgs_per_op(&self) -> Option<f64> {
+        Some(self.storm()?.messages as f64 / max_operations(self.settings()))
+    }
+
+    /// Returns the factor from the msgs/op of this short run to those of a run with `stretch` times its operations.
+    ///
+    /// The recovery and the final reads do not grow with the operations.
+    #[doc(hidden)]
+    pub fn cost_factor_of_longer_run(&self, stretch: f64) -> Option<f64> {
+        let tally = Tally::of(self)?;
+        let growing_messages = tally.messages_before_recovery as f64 / tally.messages.max(1) as f64;
+        let final_reads = self.settings().client_count() as f64;
+        let growing_operations = (1.0 - final_reads / self.metrics()?.operations.max(1) as f64).max(0.0);
+        Some((1.0 + growing_messages * (stretch - 1.0)) / (1.0 + growing_operations * (stretch - 1.0)))
+    }
+}

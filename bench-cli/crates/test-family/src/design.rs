@@ -1,0 +1,153 @@
+//! The choices that make up a node.
+
+use bench_test::causes::Habit;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Design {
+    pub peers: Peers,
+    pub sends: Sends,
+    pub content: Content,
+    pub replies: Replies,
+    pub bug: Option<Bug>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Peers {
+    Suggested,
+    Star,
+    All,
+    /// All, but only one at a time.
+    InTurn,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sends {
+    /// A timer, if there is one, only repeats messages.
+    AtOnce,
+    OnTick,
+    AtSizeOrTimeout,
+    /// Each new value starts the timer anew.
+    AfterPause,
+    /// On a tick. The whole state goes in pages, and other values wait for the next tick.
+    WithCap,
+    /// On a tick that begins after a second.
+    AfterDelay,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    New,
+    Unconfirmed,
+    WholeState,
+    /// New values, which also travel in replies. The centre of a star sends nothing else.
+    InReplies,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replies {
+    None,
+    AtOnce,
+    WithNextBatch,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    /// [`Habit::OmitsValue`] is the loss that only partitions show.
+    Has(Habit),
+    /// One node drops the third value.
+    LosesEarly,
+    /// One node drops the values of the last third of a whole run.
+    LosesLate,
+}
+
+const BUGS: [Bug; 13] = [
+    Bug::Has(Habit::ClientWaits),
+    Bug::Has(Habit::SendsNothing),
+    Bug::Has(Habit::SendsOneWay),
+    Bug::Has(Habit::WaitsForReplies),
+    Bug::Has(Habit::OmitsValue),
+    Bug::Has(Habit::ForwardsKnown),
+    Bug::Has(Habit::NeverAnswers),
+    Bug::Has(Habit::RepeatsEarly),
+    Bug::Has(Habit::RepeatsBehindBatcher),
+    Bug::Has(Habit::SendsOneByOne),
+    Bug::Has(Habit::SendsToItself),
+    Bug::LosesEarly,
+    Bug::LosesLate,
+];
+
+impl Design {
+    /// Lists every design whose choices do not contradict each other.
+    pub fn all() -> Vec<Design> {
+        let mut designs = Vec::new();
+        for peers in [Peers::Suggested, Peers::Star, Peers::All, Peers::InTurn] {
+            for sends in [
+                Sends::AtOnce,
+                Sends::OnTick,
+                Sends::AtSizeOrTimeout,
+                Sends::AfterPause,
+                Sends::WithCap,
+                Sends::AfterDelay,
+            ] {
+                for content in [Content::New, Content::Unconfirmed, Content::WholeState, Content::InReplies] {
+                    for replies in [Replies::None, Replies::AtOnce, Replies::WithNextBatch] {
+                        let bugs = BUGS.map(Some).into_iter().chain([None]);
+                        designs.extend(bugs.map(|bug| Design { peers, sends, content, replies, bug }));
+                    }
+                }
+            }
+        }
+        designs.retain(|design| design.is_consistent() && design.can_have_its_bug());
+        designs
+    }
+
+    fn is_consistent(self) -> bool {
+        let needs_replies = matches!(self.content, Content::Unconfirmed | Content::InReplies);
+        !(needs_replies && self.replies == Replies::None)
+    }
+
+    fn can_have_its_bug(self) -> bool {
+        let Some(Bug::Has(habit)) = self.bug else { return true };
+        let sends_new = self.content == Content::New;
+        let is_prompt = self.sends == Sends::AtOnce;
+        match habit {
+            Habit::ClientWaits => self.replies != Replies::None && self.content != Content::InReplies,
+            Habit::SendsOneWay => self.content != Content::InReplies,
+            Habit::OmitsValue => !self.resends(),
+            Habit::ForwardsKnown => sends_new && is_prompt,
+            Habit::NeverAnswers => sends_new && self.replies == Replies::None,
+            Habit::WaitsForReplies | Habit::RepeatsBehindBatcher => {
+                sends_new && is_prompt && self.replies == Replies::AtOnce
+            }
+            Habit::RepeatsEarly => sends_new && self.replies != Replies::None,
+            Habit::SendsOneByOne => sends_new && !is_prompt,
+            Habit::SendsNothing | Habit::SendsToItself => true,
+        }
+    }
+
+    pub fn has(self, habit: Habit) -> bool {
+        self.bug == Some(Bug::Has(habit))
+    }
+
+    pub fn has_timer(self) -> bool {
+        self.sends != Sends::AtOnce
+            || self.content != Content::New
+            || self.peers == Peers::InTurn
+            || self.replies == Replies::WithNextBatch
+    }
+
+    /// Returns whether a value that a partition has dropped is sent again.
+    pub fn resends(self) -> bool {
+        matches!(self.content, Content::Unconfirmed | Content::WholeState) || self.retry_ms().is_some()
+    }
+
+    /// Returns after how long an unanswered request is repeated. A round trip takes 200 ms.
+    pub(crate) fn retry_ms(self) -> Option<u64> {
+        match self.bug? {
+            Bug::Has(Habit::RepeatsEarly) => Some(130),
+            Bug::Has(Habit::RepeatsBehindBatcher) => Some(230),
+            Bug::Has(Habit::NeverAnswers) => Some(1070),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! A broadcast node whose [`Design`] is chosen by a test, so that the truth about it is known.
+//!
+//! Its copies exchange JSON messages through the harness, without processes. `tests/it/family` sweeps them. This is a crate
+//! of its own so that it can be optimised, unlike the tests.
+
+mod cluster;
+mod design;
+mod member;
+
+pub use self::cluster::{Recording, Timers, run};
+pub use self::design::{Bug, Content, Design, Peers, Replies, Sends};

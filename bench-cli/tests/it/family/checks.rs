@@ -1,0 +1,173 @@
+//! What a sweep with shortcuts must have in common with a plain one, and with the truth about its node.
+
+use bench_harness::settings::Faults;
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::runs::Design as Variant;
+use bench_sweep::gate::has_failed;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
+use bench_test::causes::Habit;
+use test_family::{Bug, Design};
+
+use super::subject::{Size, Subject, Swept};
+
+const DEFAULT: Freedom = Freedom { of_timeouts: true, of_runs: true, of_topology: false, skips_rest: false };
+
+/// A value has room to spare if all its runs stay below this share of each limit.
+const ROOMY: f64 = 0.8;
+
+/// What the sweeps of one node have shown.
+pub struct Examination {
+    pub design: Design,
+    pub faults: Vec<String>,
+    /// Whether a run has the cause that was planted.
+    pub has_found_cause: bool,
+    /// Whether a recommended value has missed a limit in a further run.
+    pub misses_fresh_run: bool,
+}
+
+impl Examination {
+    pub fn new(design: Design, size: &Size, seed: u64) -> Examination {
+        let subject = Subject::new(design, size, seed);
+        let plain = subject.plain_sweep();
+        let default = subject.planned_sweep(DEFAULT);
+        let answer_only = subject.planned_sweep(Freedom { skips_rest: true, ..DEFAULT });
+        let mut examination =
+            Examination { design, faults: Vec::new(), has_found_cause: false, misses_fresh_run: false };
+        examination.compare_failures(&plain, &default, &answer_only);
+        examination.compare_gates(&subject, &plain, &default, &answer_only);
+        for (name, swept) in [("the default", &default), ("--answer-only", &answer_only)] {
+            examination.check_figures(&subject, swept, name);
+            examination.check_answer(&subject, &plain, swept, name);
+        }
+        examination.check_causes(&plain, &default);
+        examination
+    }
+
+    fn expect(&mut self, holds: bool, fault: &str) {
+        let fault = format!("{:?}: {fault}", self.design);
+        if !holds && !self.faults.contains(&fault) {
+            self.faults.push(fault);
+        }
+    }
+
+    fn compare_failures(&mut self, plain: &Swept, default: &Swept, answer_only: &Swept) {
+        let fails = has_failed(&plain.runs);
+        let always_loses = matches!(
+            self.design.bug,
+            Some(Bug::LosesEarly | Bug::LosesLate | Bug::Has(Habit::SendsNothing | Habit::SendsOneWay))
+        );
+        self.expect(fails || !always_loses, "the plain sweep misses its loss");
+        self.expect(has_failed(&default.runs) == fails, "the default disagrees on whether it fails");
+        let mut failed_rows = plain.runs.grid().iter().filter(|row| !row.is_ok());
+        let fails_as_written =
+            failed_rows.any(|row| row.run.batch_timeout.is_none() || plain.runs.is_as_written(&row.run));
+        let agrees = if has_failed(&answer_only.runs) { fails } else { !fails_as_written };
+        self.expect(agrees, "--answer-only disagrees on whether it fails");
+    }
+
+    fn compare_gates(&mut self, subject: &Subject, plain: &Swept, default: &Swept, answer_only: &Swept) {
+        // This is what `--fail-if` does on the sweep's own command line.
+        let unabridged =
+            default.runs.gaps.abridged.map(|_| subject.planned_sweep(Freedom { of_runs: false, ..DEFAULT }));
+        let gated = unabridged.as_ref().unwrap_or(default);
+        let most = plain.runs.grid().iter().filter_map(RunRecord::msgs_per_op).fold(0.0, f64::max);
+        for factor in [0.7, 1.1] {
+            let condition = format!("msgs_per_op > {}", factor * most);
+            let status = plain.exit_status(&condition);
+            self.expect(gated.exit_status(&condition) == status, "sweep --fail-if disagrees on msgs_per_op");
+            self.expect(
+                [status, 4].contains(&default.exit_status(&condition)),
+                "plot --fail-if contradicts on msgs_per_op",
+            );
+            // A storm has no row, and so passes no gate.
+            let expected = if answer_only.runs.storm().is_some() { 4 } else { 0 };
+            let of_answer = answer_only.exit_status(&condition);
+            self.expect(
+                status != 0 || of_answer == expected,
+                &format!("--answer-only exits with {of_answer} on msgs_per_op"),
+            );
+        }
+        // A search may meet the limits at a value that is not listed, and may refute a listed one that is close to them.
+        if has_roomy_value(plain, subject) && !has_failed(&plain.runs) {
+            for swept in [gated, default, answer_only] {
+                self.expect(swept.exit_status("unmet") == 0, "--fail-if unmet does not pass");
+            }
+        }
+    }
+
+    fn check_figures(&mut self, subject: &Subject, swept: &Swept, name: &str) {
+        let conclusions = swept.conclusions();
+        let curves =
+            [&conclusions].into_iter().chain(conclusions.with_batcher()).flat_map(|design| design.curves());
+        for shown in curves.flat_map(|curve| curve.rows()).flat_map(|row| &row.runs) {
+            let whole = subject.whole_run(shown.run.clone());
+            let is_same = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX].iter().all(|metric| {
+                metric.of(shown).map(|value| metric.show(value))
+                    == metric.of(&whole).map(|value| metric.show(value))
+            });
+            self.expect(is_same, &format!("{name} shows figures that are not those of a whole run"));
+        }
+    }
+
+    fn check_answer(&mut self, subject: &Subject, plain: &Swept, swept: &Swept, name: &str) {
+        let conclusions = swept.conclusions();
+        let answer = conclusions.decisions().find_map(|(_, decision)| {
+            let as_it_is = decision.as_it_is().filter(|_| decision.is_met());
+            decision.recommendation().map(|answer| &answer.best).or(as_it_is)
+        });
+        let Some(answer) = answer else {
+            return self.expect(
+                !has_roomy_value(plain, subject),
+                &format!("{name} finds no value, though one has room"),
+            );
+        };
+        let mut fresh = RunSpec { seed: Some(4711), ..answer.run().clone() };
+        self.misses_fresh_run |= !subject.limits.are_met_by(&subject.whole_run(fresh.clone()));
+        if subject.limits.challenge().is_empty() {
+            return;
+        }
+        fresh.settings.nemesis.faults = Faults::partition();
+        fresh.settings.nemesis.interval = fresh.settings.time_limit / 5;
+        let screen = swept.last_screen();
+        if screen.contains("passed ★") {
+            let record = subject.whole_run(fresh);
+            let timeout = record.run.batch_timeout;
+            self.expect(
+                record.is_ok(),
+                &format!("{name} passes {timeout:?}, which is {} with partitions", record.measured.status),
+            );
+        } else if screen.contains("with partitions it loses") {
+            let never_loses = self.design.resends() && self.design.bug.is_none();
+            self.expect(!never_loses, &format!("{name} says that it loses values"));
+        }
+    }
+
+    fn check_causes(&mut self, plain: &Swept, default: &Swept) {
+        for attempt in [plain, default].iter().flat_map(|swept| swept.runs.attempts()) {
+            for cause in &attempt.record.causes().0 {
+                let is_planted = self.design.has(cause.habit);
+                let is_true = match cause.habit {
+                    // This only follows a value that is lost.
+                    Habit::OmitsValue => !attempt.record.is_ok(),
+                    Habit::RepeatsBehindBatcher => {
+                        attempt.design == Variant::BATCHER && self.design.has(Habit::RepeatsEarly)
+                    }
+                    _ => false,
+                };
+                self.has_found_cause |= is_planted;
+                self.expect(is_planted || is_true, &format!("it is accused of {:?}", cause.habit));
+            }
+        }
+    }
+}
+
+fn has_roomy_value(plain: &Swept, subject: &Subject) -> bool {
+    let conclusions = plain.conclusions();
+    let mut candidates = conclusions.decisions().flat_map(|(_, decision)| decision.candidates());
+    candidates.any(|candidate| {
+        candidate.failure.is_none()
+            && subject.limits.goal().loads(&candidate.runs).iter().all(|(_, load)| *load < ROOMY)
+    })
+}

@@ -1,0 +1,155 @@
+//! Sweeps one node of the family, with and without shortcuts.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::fs;
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+
+use bench_report::formats::terminal::short;
+use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_sweep::campaign::answer;
+use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
+use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
+use bench_sweep::gate::{self, Gate, GatedSweep};
+use bench_sweep::record::{Measured, RunRecord};
+use bench_sweep::spec::file::SpecFile;
+use bench_sweep::spec::{Limits, RunSpec};
+use bench_test::options::value_list::ValueList;
+use bench_test::runner::budget;
+use tempfile::TempDir;
+use test_family::{Design, Recording, Timers};
+
+use crate::every_failure::commands::{Project, Strict};
+
+/// The settings and the limits of a sweep.
+pub struct Size {
+    pub settings: &'static [(&'static str, &'static str)],
+    pub timeouts: &'static str,
+    pub limits: Limits,
+}
+
+/// A run with its budget.
+type Key = (RunSpec, Option<u64>);
+
+/// Makes runs of one design. The sweeps share most of their runs, so each is made once.
+#[derive(Clone)]
+struct Engine {
+    design: Design,
+    whole: Duration,
+    results: Rc<RefCell<HashMap<Key, EngineResult>>>,
+}
+
+pub struct Subject {
+    project: Project,
+    engine: Engine,
+    pub limits: Limits,
+}
+
+pub struct Swept {
+    _folder: TempDir,
+    stored: StoredSweep,
+    pub runs: SweepRuns,
+    limits: [Limits; 1],
+}
+
+impl Engine {
+    fn result(&self, run: &RunSpec, budget: Option<u64>) -> EngineResult {
+        let key = (RunSpec { seed: run.seed, ..run.identity() }, budget);
+        self.results.borrow_mut().entry(key).or_insert_with(|| self.simulate(run, budget)).clone()
+    }
+
+    fn simulate(&self, run: &RunSpec, budget: Option<u64>) -> EngineResult {
+        let timers = if run.has_batcher() {
+            Timers {
+                own: run.parameters.first().and_then(|(_, value)| value.as_duration()),
+                batcher: run.batch_timeout,
+            }
+        } else {
+            Timers { own: run.batch_timeout, batcher: None }
+        };
+        let Recording { history, journal, counts, tally } =
+            test_family::run(self.design, timers, &run.settings, self.whole, run.seed.unwrap(), budget);
+        stand_in::measure(&run.settings, history, &journal, counts, tally)
+    }
+
+    fn serve(&self, request: &RunRequest) -> EngineResult {
+        let budget = fs::read_to_string(request.directory.join(budget::FILE)).ok();
+        self.result(&request.run, budget.map(|messages| messages.parse().unwrap()))
+    }
+}
+
+impl Subject {
+    pub fn new(design: Design, size: &Size, seed: u64) -> Subject {
+        let mut file = SpecFile { limits: vec![size.limits], ..SpecFile::default() };
+        file.parameters.extend(
+            size.settings.iter().map(|&(name, value)| (name.to_owned(), ValueList(value.to_owned()))),
+        );
+        let project = Project::with(file, design.has_timer().then_some(size.timeouts), seed);
+        let whole = project.spec.first_run().unwrap().settings.time_limit;
+        Subject { project, engine: Engine { design, whole, results: Rc::default() }, limits: size.limits }
+    }
+
+    /// Makes `run` without any shortcut.
+    pub fn whole_run(&self, run: RunSpec) -> RunRecord {
+        let outcome = self.engine.result(&run, None).outcome;
+        let measured =
+            Measured { status: outcome.status(), figures: outcome.metrics().cloned(), ..Measured::default() };
+        RunRecord { run, measured }
+    }
+
+    /// Makes the listed runs, without the planner.
+    pub fn plain_sweep(&self) -> Swept {
+        self.in_new_folder(|options| sweep::run(&self.project.spec, options, &mut Strict).unwrap())
+    }
+
+    pub fn planned_sweep(&self, freedom: Freedom) -> Swept {
+        self.in_new_folder(|options| {
+            let mut question =
+                answer::question(&self.project.spec, vec![self.limits], freedom, options).unwrap();
+            question.ends_at_failure = true;
+            answer::run(&question, options, &mut Strict).unwrap().0.sweep
+        })
+    }
+
+    fn in_new_folder(&self, command: impl FnOnce(&Options) -> sweep::SweepResult) -> Swept {
+        let folder = crate::common::folder_in_memory();
+        let engine = self.engine.clone();
+        let ended = stand_in::with(
+            move |request| engine.serve(request),
+            || command(&self.project.options(folder.path())),
+        );
+        let csv = folder.path().join(CSV_FILE);
+        let stored = StoredSweep {
+            csv,
+            records: ended.records,
+            spec: Some(ended.spec),
+            torn_line: None,
+            unread_latencies: 0,
+        };
+        Swept { runs: SweepRuns::read(&stored), stored, limits: [self.limits], _folder: folder }
+    }
+}
+
+impl Swept {
+    pub fn conclusions(&self) -> Conclusions<'_> {
+        conclude(&self.runs, View::new(&self.limits))
+    }
+
+    pub fn last_screen(&self) -> String {
+        short::render(&self.conclusions(), Path::new("out"), 10_000)
+    }
+
+    /// Returns the exit status of `--fail-if condition`.
+    pub fn exit_status(&self, condition: &str) -> u8 {
+        let gated = GatedSweep::new("out", &self.stored, &self.runs);
+        match gate::conditions(&gated, &[condition.parse().unwrap()], &self.conclusions()) {
+            _ if gate::has_failed(&self.runs) => 1,
+            Gate::Pass(_) => 0,
+            Gate::Fail(_) => 3,
+            Gate::Undecided(_) => 4,
+        }
+    }
+}
