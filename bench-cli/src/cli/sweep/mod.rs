@@ -2,6 +2,7 @@
 
 pub(super) mod derived;
 mod dry_run;
+mod help;
 mod local;
 mod narration;
 mod shard;
@@ -50,6 +51,7 @@ use super::signals::INTERRUPTED;
 #[derive(Clone, Debug, Args)]
 #[command(
     mut_args(settings_args::with_lists),
+    mut_args(help::readme_first),
     after_help = "Examples:
   bench-cli sweep --source . --challenge 3e
   bench-cli sweep --bin ./gossip --param fanout=1..=5 --node-args '{fanout}'",
@@ -105,7 +107,7 @@ pub struct SweepArgs {
     /// Replace an earlier sweep in the same folder
     ///
     /// Without it, the sweep is resumed.
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     force: bool,
     /// Repeat the failed runs of an earlier sweep in the same folder
     #[arg(long, conflicts_with = "force", hide_short_help = true)]
@@ -113,7 +115,7 @@ pub struct SweepArgs {
     /// End with the answer, and skip the other runs
     ///
     /// It needs --source or --batcher, and the default timeouts. The same command without it adds those runs.
-    #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"], hide_short_help = true)]
+    #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
     answer_only: bool,
     /// Print what would run, and run nothing
     ///

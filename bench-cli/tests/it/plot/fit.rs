@@ -25,13 +25,16 @@ fn bent_sweep() -> Place {
 fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
-    assert!(whole.matches("linear from 400 ms on").count() == 1 && !whole.contains("fitted on"), "{whole}");
+    assert!(
+        whole.matches("not linear between 10 ms and 500 ms").count() == 1 && !whole.contains("fitted on"),
+        "{whole}"
+    );
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
     for text in [
         fs::read_to_string(place.path("whole.svg")).unwrap(),
         compared.split_whitespace().collect::<Vec<_>>().join(" "),
     ] {
-        assert!(text.contains("linear from 400 ms on"), "{text}");
+        assert!(text.contains("not linear between 10 ms and 500 ms"), "{text}");
     }
     let verbose = stdout(&place.bench(&["plot", "out", "-o", "whole.svg", "-v"]).output().unwrap());
     assert!(verbose.contains("ms: mean "), "{verbose}");

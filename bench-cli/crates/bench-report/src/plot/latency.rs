@@ -312,7 +312,12 @@ impl<'a> FittedCurve<'a> {
 
     /// Draws the confidence band where the line holds. Elsewhere it would not contain the true latency.
     fn draw_band(&self, chart: &mut Chart<'_>) {
-        let Ok(Fit { line, .. }) = &self.fit else { return };
+        let Ok(fit) = &self.fit else { return };
+        // Its band would fill the chart.
+        if fit.is_uncertain() {
+            return;
+        }
+        let line = &fit.line;
         for part in self.solid() {
             let xs = steps(part, &chart.axes.x);
             let edge = |sign: f64| -> Vec<Point> {
@@ -417,6 +422,16 @@ mod tests {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
         }
+    }
+
+    #[test]
+    fn an_uncertain_line_has_no_band() {
+        let bands = |middle_ms| {
+            let records =
+                [(100, 900), (200, middle_ms), (400, 2100)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+            draw(Content::of(&Series::group(&records))).unwrap().matches("<polygon").count()
+        };
+        assert!(bands(1100) < bands(1301));
     }
 
     #[test]

@@ -10,7 +10,8 @@ use bench_sweep::stats::least_squares::Line;
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
 pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> String {
     let axis = axis(series);
-    let (slope, intercept) = (slope(fit), interval(fit.line.intercept, fit.line.intercept_margin()));
+    let slope = slope(fit);
+    let intercept = intercept(fit);
     let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
     format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.label())
 }
@@ -41,6 +42,17 @@ pub(crate) fn slope(fit: &Fit) -> String {
         rounded(slope, margin, (slope.abs() / 10.0).clamp(margin / 1000.0, margin / 3.0))
     } else {
         interval(slope, margin)
+    }
+}
+
+/// Formats the intercept and its margin. However wide that is, the intercept keeps two digits or its tens, so that the equation is the drawn line.
+pub(crate) fn intercept(fit: &Fit) -> String {
+    let margin = fit.line.intercept_margin();
+    let max_step = (fit.line.intercept.abs() / 10.0).max(10.0);
+    if margin / 3.0 > max_step {
+        rounded(fit.line.intercept, margin, max_step)
+    } else {
+        interval(fit.line.intercept, margin)
     }
 }
 
@@ -117,6 +129,13 @@ mod tests {
             [(1, 3753), (2, 1213), (4, 722), (16, 416)].map(|(timeout, ms)| with_max(timeout, 1, ms));
         let slope = slope(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
         assert!(slope.starts_with("-130 ± "), "{slope}");
+    }
+
+    #[test]
+    fn an_uncertain_intercept_is_not_rounded_to_zero() {
+        let records = [(100, 900), (200, 1100), (400, 2000)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let intercept = intercept(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
+        assert!(intercept.starts_with("450 ± "), "{intercept}");
     }
 
     #[test]

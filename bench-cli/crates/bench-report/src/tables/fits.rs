@@ -46,7 +46,7 @@ fn fit_cells(fit: &Fit) -> [String; 10] {
     [
         equation::slope(fit),
         model.map_or_else(String::new, |model| range(&model.slope, 2)),
-        equation::interval(line.intercept, line.intercept_margin()),
+        equation::intercept(fit),
         model.map_or_else(String::new, |model| range(&model.intercept_ms, 0)),
         format!("{:.4}", line.r_squared),
         format!("{:.3}", robust.slope),

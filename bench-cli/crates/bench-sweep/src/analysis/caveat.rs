@@ -104,6 +104,9 @@ pub fn where_lines_hold(series: &Series<'_>, fits: &[(Quantile, &Fit)]) -> Optio
         let overlaps = pairs.map(|(a, b)| a.start().max(*b.start())..=a.end().min(*b.end()));
         shared = overlaps.filter(|part| part.start() < part.end()).collect();
     }
+    // Two timeouts always lie on a line.
+    let points = series.points(fits[0].0);
+    shared.retain(|part| points.iter().any(|(x, _)| part.start() < x && x < part.end()));
     let width = |part: &RangeInclusive<f64>| part.end() - part.start();
     let Some(widest) = shared.iter().max_by(|a, b| width(a).total_cmp(&width(b))) else {
         return Some(format!("not linear between {} and {}", label(*whole.start()), label(*whole.end())));

@@ -1,5 +1,6 @@
 //! Splits text into rows of cells, whatever its delimiter.
 
+use super::escapes;
 use super::heading::{self, Heading};
 use super::number::{Quantity, is_missing};
 
@@ -83,9 +84,11 @@ impl Delimiter {
         let mut rows: Vec<Row> = match self {
             Delimiter::Bar => {
                 let inside = |(line, text): (usize, &str)| {
-                    let text = text.trim().replace("\\|", "/");
+                    let text = escapes::protect(text.trim());
                     let text = text.strip_prefix(BARS).unwrap_or(&text);
-                    Row::new(line, text.strip_suffix(BARS).unwrap_or(text).split(BARS))
+                    let mut row = Row::new(line, text.strip_suffix(BARS).unwrap_or(text).split(BARS));
+                    row.cells.iter_mut().for_each(|cell| cell.text = escapes::restore(&cell.text));
+                    row
                 };
                 lines.map(inside).collect()
             }

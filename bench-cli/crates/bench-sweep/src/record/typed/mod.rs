@@ -7,6 +7,7 @@
 //! The records have no settings, engine or verdict. What cannot be read with certainty is refused.
 
 mod columns;
+mod escapes;
 mod grid;
 mod heading;
 mod number;
