@@ -38,6 +38,7 @@ echo "logs: $out" >&2
 printf 'node\tfirst figure (s)\tanswer (s)\tall (s)\truns\texit status\n'
 printf '%s' "$folders" | while IFS= read -r folder; do
     name=$(realpath "$folder" | tr / '\n' | tail -n 2 | paste -s -d -)
+    while [ -e "$out/$name.log" ]; do name=$name+; done
     log=$out/$name.log
     # The first build fetches and compiles the node's dependencies, which is not the sweep's time.
     "$bench" sweep --source "$folder" "$@" --node-count 1 --time-limit 1 --recovery 1 --batch-timeout none --runs 1 --no-plots \
