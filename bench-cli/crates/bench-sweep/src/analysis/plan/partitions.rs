@@ -32,8 +32,8 @@ impl Planner<'_> {
         let Question { spec, written, can_search, .. } = self.question;
         let failed = self.sweep.failed_with_partitions().next();
         let is_under_way = self.sweep.freedom.is_some() && self.sweep.searched.is_empty();
-        let Some(doubtful) = failed.or_else(|| self.sweep.slower_than_partitions().filter(|_| is_under_way))
-        else {
+        let lucky = if is_under_way { self.sweep.slower_than_partitions() } else { None };
+        let Some(doubtful) = failed.or(lucky) else {
             return Ok(());
         };
         let RunSpec { settings, seed, .. } = &doubtful.record.run;

@@ -14,7 +14,7 @@ use super::{Batch, Halt, Revision, Wave};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::passing::{Judge, NextRun};
-use crate::analysis::runs::{Attempt, Check, Design, FailureKind, Purpose};
+use crate::analysis::runs::{Attempt, Check, Design, Failure, FailureKind, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -199,7 +199,7 @@ impl<'a> Search<'a> {
         let failed_checks =
             checks.iter().filter(|check| in_order(&check.runs).first().is_some_and(|run| run.has_failed()));
         let failed_checks: Vec<u64> = failed_checks.map(|check| check.timeout_ms()).collect();
-        let line = self.safe_line(&known, &failed_checks)?;
+        let line = self.safe_line(&known, &failures, &failed_checks)?;
         let aim = self.aim(&line);
         let judge = Judge::new(&failures);
         let mut confirmed = Vec::new();
@@ -212,10 +212,13 @@ impl<'a> Search<'a> {
             .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS;
-        let cautious = last_chance(&checks, &line).filter(|_| best.is_none());
-        match cautious.or(self.next_to_check(aim, &line, &known, best)).filter(|_| may_go_on) {
-            Some(ms) if checks.len() < MAX_CHECKS && checks.iter().all(|check| check.timeout_ms() != ms) => {
+        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS && checks.len() < MAX_CHECKS;
+        let next = match (best, last_chance(&checks, &line)) {
+            (None, Some(cautious_ms)) => Some(cautious_ms),
+            _ => self.next_to_check(aim, &line, &known, best),
+        };
+        match next {
+            Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))
             }
             _ => Ok(Found { is_confirmed: best.is_some(), aim, line }),
@@ -223,9 +226,13 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the line through `known`, without the timeouts that are unsafe for other reasons than their figures.
-    fn safe_line(&self, known: &[Sample<'_>], failed_checks_ms: &[u64]) -> anyhow::Result<Line> {
+    fn safe_line(
+        &self,
+        known: &[Sample<'_>],
+        failures: &[Failure<'_>],
+        failed_checks_ms: &[u64],
+    ) -> anyhow::Result<Line> {
         let mut line = Line::new(known, &self.limits);
-        let failures = self.sweep.failures();
         let failed = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
         let failed = failed.map(|failure| &failure.attempt.record.run).filter(|run| self.has(run));
         line.failed_ms.extend(failed.filter_map(RunSpec::batch_timeout_ms).map(|ms| ms as f64));
