@@ -3,6 +3,7 @@
 //! `cargo test` runs one test binary at a time, and each waits for its slowest test. cargo-nextest does not, but a
 //! newcomer would have to install it first. As under nextest, each test gets a process of its own.
 
+mod environment;
 mod list;
 mod pool;
 mod summary;
@@ -15,6 +16,7 @@ use std::time::Instant;
 use anyhow::{Context as _, ensure};
 use clap::Parser;
 
+use self::environment::Environment;
 use self::list::Suite;
 
 /// Many tests sleep, so each core gets several.
@@ -56,6 +58,9 @@ fn main() -> anyhow::Result<ExitCode> {
     suite
         .tests
         .sort_by_cached_key(|test| slowest.lines().position(|name| name == test.name).unwrap_or(usize::MAX));
+
+    let environment = Environment::new()?;
+    suite.tests.iter_mut().for_each(|test| environment.apply(&mut test.command));
 
     let began = Instant::now();
     let width = TESTS_PER_CORE * std::thread::available_parallelism()?.get();

@@ -70,7 +70,9 @@ impl LimitArgs {
 
     /// Like [`LimitArgs::for_runs`], before any run of `spec` is made.
     pub(crate) fn for_spec(&self, spec: &SweepSpec) -> anyhow::Result<Vec<Limits>> {
-        Ok(self.at(&spec.limits, spec.runs()?.iter().map(|run| &run.settings)))
+        // The outline has each value of each setting, without the million runs that a grid may have.
+        let runs = if spec.grid.sample.is_some() { spec.runs()? } else { spec.outline()? };
+        Ok(self.at(&spec.limits, runs.iter().map(|run| &run.settings)))
     }
 
     fn at<'a>(&self, stored: &[Limits], settings: impl Iterator<Item = &'a Settings> + Clone) -> Vec<Limits> {

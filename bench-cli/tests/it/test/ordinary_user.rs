@@ -19,9 +19,9 @@ fn an_ordinary_user_can_simulate() {
     copy_program(Path::new(env!("CARGO_BIN_EXE_bench-cli")), &own);
     let bin = folder.path().join("node.py");
     let text = fs::read_to_string(fixture_node("workloads/echo.py")).expect("a node");
-    let library = fs::read_to_string(fixture_node("workloads/mael.py")).expect("its library");
+    let library = fs::read_to_string(fixture_node("workloads/brisk.py")).expect("its library");
     program(&bin, &text);
-    fs::write(folder.path().join("mael.py"), library).expect("a written file");
+    fs::write(folder.path().join("brisk.py"), library).expect("a written file");
     let flags =
         "--reuid 65534 --regid 65534 --clear-groups --no-new-privs --bounding-set -all --inh-caps -all";
     let allowed = Command::new("chown").arg("-R").arg("65534:65534").arg(folder.path()).status();

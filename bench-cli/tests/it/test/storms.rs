@@ -50,18 +50,15 @@ fn a_node_that_forwards_every_copy_is_told_so() {
     }
 }
 
+/// A batcher releases their repeats in bursts. The unit tests of `runner::forwarding` have the nodes without one.
 #[test]
 fn correct_nodes_that_repeat_messages_are_no_storm() {
     if !has(Tool::Python) {
         return;
     }
     for (habit, flags) in [
-        ("ticker", "--latency 0"),
         ("ticker", "--latency 10 --batcher --batch-timeout 100"),
-        ("retries", "--latency 100 --nemesis partition --nemesis-interval 0.3"),
         ("retries", "--latency 50 --batcher --batch-timeout 100"),
-        ("backlog", "--latency 0"),
-        ("backlog", "--latency 100"),
     ] {
         let flags = format!("--node-count 4 --rate 10 --time-limit 1 --recovery 1 {flags}");
         let (has_passed, said) = run(command(&Place::new(), habit, &flags));

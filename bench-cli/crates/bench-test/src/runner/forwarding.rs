@@ -39,7 +39,7 @@ const MAX_SENDS_PER_COPY: usize = 4;
 /// Searches a run's journal for values that multiply, whenever the number of messages has grown enough.
 #[derive(Debug)]
 pub(super) struct ForwardingGuard<'a> {
-    config: &'a TestConfig,
+    names: &'a [String],
     /// The number of messages at which the next search is due.
     next_search: u64,
     /// Time is divided into windows of this many nanoseconds.
@@ -58,10 +58,17 @@ struct Burst<'a> {
 impl<'a> ForwardingGuard<'a> {
     pub(super) fn new(config: &'a TestConfig) -> ForwardingGuard<'a> {
         let batching = batcher::timeout_in(&config.node.env).unwrap_or_default();
-        let is_broadcast = config.settings.workload == WorkloadKind::Broadcast;
+        let guard = ForwardingGuard::for_broadcast(&config.names, batching);
+        match config.settings.workload {
+            WorkloadKind::Broadcast => guard,
+            _ => ForwardingGuard { next_search: u64::MAX, ..guard },
+        }
+    }
+
+    fn for_broadcast(names: &'a [String], batching: Duration) -> ForwardingGuard<'a> {
         ForwardingGuard {
-            config,
-            next_search: if is_broadcast { MIN_MESSAGES } else { u64::MAX },
+            names,
+            next_search: MIN_MESSAGES,
             window: (BURST_WINDOW + batching).as_nanos() as u64,
             min_burst: MIN_BURST + COPIES_PER_BATCHED_MS * batching.as_millis() as usize,
         }
@@ -69,7 +76,7 @@ impl<'a> ForwardingGuard<'a> {
 
     /// Fails if the nodes forward values that they have already seen. `sent` counts the messages between them.
     pub(super) fn check(&mut self, sent: u64, operations: u64, journal: &Journal) -> Result<(), RunError> {
-        let per_operation = flooding(self.config.names.len()).max(MIN_MESSAGES_PER_OPERATION) as u64;
+        let per_operation = flooding(self.names.len()).max(MIN_MESSAGES_PER_OPERATION) as u64;
         if sent < self.next_search.max(per_operation * operations) || journal.messages().len() > MAX_MESSAGES
         {
             return Ok(());
@@ -80,8 +87,8 @@ impl<'a> ForwardingGuard<'a> {
         let what = format!(
             "the node forwards values that it has already seen ({} sent {} the same message {} times within {} ms). \
              Forward a value only when the node first receives it",
-            self.config.names[burst.src.index()],
-            self.config.names[burst.dest.index()],
+            self.names[burst.src.index()],
+            self.names[burst.dest.index()],
             burst.messages.len(),
             burst.milliseconds()
         );
@@ -97,7 +104,7 @@ impl<'a> ForwardingGuard<'a> {
         }
         let mut by_content: FxHashMap<String, Vec<&Message>> = FxHashMap::default();
         for message in requests {
-            if let Some(content) = content(&message.body, &self.config.names) {
+            if let Some(content) = content(&message.body, self.names) {
                 by_content.entry(content).or_default().push(message);
             }
         }
@@ -180,5 +187,96 @@ fn has_number(value: &Json) -> bool {
         Json::Array(items) => items.iter().any(has_number),
         Json::Object(fields) => fields.values().any(has_number),
         Json::Null | Json::Bool(_) | Json::String(_) => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use bench_harness::settings::node_names;
+    use node::Time;
+
+    use super::*;
+
+    const NODES: u32 = 4;
+    const MICROS_PER_MS: u64 = 1000;
+    const COPY: &str = r#"{"type":"pass","values":[7]}"#;
+    const ACK: &str = r#"{"type":"ack","value":7}"#;
+
+    /// Four nodes in a ring, and their messages. Times are in microseconds.
+    struct Ring {
+        journal: Journal,
+        latency: u64,
+    }
+
+    fn neighbours(node: u32) -> [u32; 2] {
+        [(node + 1) % NODES, (node + NODES - 1) % NODES]
+    }
+
+    impl Ring {
+        fn new(latency_ms: u64) -> Ring {
+            // A pipe takes some time too.
+            Ring { journal: Journal::default(), latency: latency_ms * MICROS_PER_MS + 50 }
+        }
+
+        /// Returns when the message arrives.
+        fn send(&mut self, src: u32, dest: u32, sent: u64, body: &str) -> u64 {
+            let arrival = sent + self.latency;
+            let [sent, delivered] = [sent, arrival].map(|micros| Time::ZERO + Duration::from_micros(micros));
+            let link = (Address::Node(NodeId(src)), Address::Node(NodeId(dest)));
+            self.journal.deliver(link, (sent, delivered), body.into(), None);
+            arrival
+        }
+
+        /// Lets each node send `copies` to each neighbour in each period, and acknowledge each one.
+        fn repeat(&mut self, period_ms: usize, copies: u64) {
+            for ms in (0..1000).step_by(period_ms) {
+                for (src, copy) in (0..NODES).flat_map(|src| (0..copies).map(move |copy| (src, copy))) {
+                    for dest in neighbours(src) {
+                        let arrival = self.send(src, dest, ms * MICROS_PER_MS + copy, COPY);
+                        self.send(dest, src, arrival, ACK);
+                    }
+                }
+            }
+        }
+
+        fn is_storm(&self) -> bool {
+            let sent = self.journal.messages().len() as u64;
+            assert!(sent >= MIN_MESSAGES, "the guard would not search {sent} messages");
+            let names = node_names(NODES as usize);
+            ForwardingGuard::for_broadcast(&names, Duration::ZERO).check(sent, 10, &self.journal).is_err()
+        }
+    }
+
+    #[test]
+    fn a_ticker_or_a_retry_of_one_millisecond_is_no_storm() {
+        for latency_ms in [0, 100] {
+            let mut ring = Ring::new(latency_ms);
+            ring.repeat(1, 1);
+            assert!(!ring.is_storm(), "{latency_ms} ms");
+        }
+    }
+
+    #[test]
+    fn a_queue_of_equal_messages_is_no_storm() {
+        for latency_ms in [0, 100] {
+            let mut ring = Ring::new(latency_ms);
+            ring.repeat(200, 300);
+            assert!(!ring.is_storm(), "{latency_ms} ms");
+        }
+    }
+
+    #[test]
+    fn forwarding_each_copy_is_a_storm() {
+        for latency_ms in [0, 100] {
+            let mut ring = Ring::new(latency_ms);
+            let mut arrivals = VecDeque::from([(0, 0)]);
+            for _ in 0..MIN_MESSAGES {
+                let (node, now) = arrivals.pop_front().unwrap();
+                arrivals.extend(neighbours(node).map(|dest| (dest, ring.send(node, dest, now, COPY))));
+            }
+            assert!(ring.is_storm(), "{latency_ms} ms");
+        }
     }
 }

@@ -82,7 +82,7 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
 pub fn run(
     question: &Question,
     options: &Options,
-    narrator: &mut impl Narrator,
+    narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Plan)> {
     let mut attempts = attempts_so_far(options);
     let first = plan(question, &attempts)?;
@@ -191,7 +191,7 @@ pub fn adopt(
     searches: &Searches,
     limits: Limits,
     options: &Options,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<()> {
     let options = &Options { existing: Existing::Resume, preflight: false, ..options.clone() };
     let attempts = read(&searches.searched, options);

@@ -17,7 +17,7 @@ pub(super) fn execute_first(
     spec: &SweepSpec,
     attempts: &SweepRuns,
     options: &Options,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let mut wave = wave.clone();
     let retries_failed = options.existing == Existing::RetryFailed;
@@ -40,7 +40,7 @@ pub(super) fn execute(
     wave: &Wave,
     spec: &SweepSpec,
     options: &Options,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let mut wave = wave.clone();
     add(&mut wave, Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()));
@@ -52,7 +52,7 @@ fn execute_with_grid(
     spec: &SweepSpec,
     options: &Options,
     checks: bool,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let mut parts = parts(wave, options)?;
     parts.sort_by_key(|part| part.options.directory != options.directory);
@@ -64,7 +64,7 @@ fn execute_with_grid(
 pub(crate) fn execute_batches(
     wave: &Wave,
     options: &Options,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     Ok(wave::execute(parts(wave, options)?, &options.directory, options.preflight, observer)?.swap_remove(0))
 }

@@ -99,7 +99,7 @@ pub(crate) fn execute(
     parts: Vec<Part>,
     directory: &Path,
     checks: bool,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Vec<Ended>> {
     let pending: Vec<Vec<RunSpec>> = parts.iter().map(Part::pending).collect::<anyhow::Result<_>>()?;
     let first = &parts[0];
@@ -147,7 +147,7 @@ async fn run(
     parts: &[Part],
     mut prepared: Vec<Prepared>,
     engine: &Arc<Engine>,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Vec<Ended>> {
     let Part { spec, options, .. } = &parts[0];
     let too_large = announce(&parts[0], &prepared, engine, observer)?;
@@ -167,7 +167,7 @@ async fn run(
         }));
         tried.append(&mut work.remaining.tried);
     }
-    let observer = RefCell::new(observer);
+    let observer: RefCell<&mut dyn Observer> = RefCell::new(observer);
     let mut recorders = Vec::new();
     for (part, Prepared { work, csv, latencies, records, .. }) in parts.iter().zip(&mut prepared) {
         let may_stop =
@@ -220,7 +220,7 @@ fn announce(
     first: &Part,
     prepared: &[Prepared],
     engine: &Engine,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<bool> {
     let options = &first.options;
     let runs: Vec<RunSpec> = prepared.iter().flat_map(|part| part.work.remaining.runs.clone()).collect();
@@ -240,9 +240,9 @@ fn announce(
 }
 
 /// The one observer of all recorders.
-struct Shared<'a, 'o, O>(&'a RefCell<&'o mut O>);
+struct Shared<'a, 'o>(&'a RefCell<&'o mut dyn Observer>);
 
-impl<O: Observer> Observer for Shared<'_, '_, O> {
+impl Observer for Shared<'_, '_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         self.0.borrow_mut().on(event)
     }

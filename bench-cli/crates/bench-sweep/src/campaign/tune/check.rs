@@ -50,7 +50,7 @@ impl Tuner<'_> {
         &self,
         leader: usize,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Check> {
         let candidate = &self.race.candidates[leader];
         self.report(0, Some(leader), observer)?;
@@ -93,7 +93,7 @@ impl Tuner<'_> {
         &mut self,
         check: &mut Check,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Checked> {
         let stored = attempts.checks.iter().find(|stored| stored.folder == check.folder);
         let fresh = stored.map(|stored| stored.runs.clone()).unwrap_or_default();

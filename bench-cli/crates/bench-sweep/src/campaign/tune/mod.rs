@@ -234,7 +234,7 @@ fn search(
     whole: &Grid,
     given: Option<&StoredSweep>,
     options: &Options,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<TuneResult> {
     let mut search = Tuner::new(spec, whole, options)?;
     let mut attempts = SweepRuns::default();
@@ -327,7 +327,7 @@ impl<'a> Tuner<'a> {
         &mut self,
         wave: &Wave,
         attempts: &mut SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<bool> {
         let directory = self.options.directory.clone();
         let earlier = if self.resumes() { Vec::new() } else { check_folders(&directory) };

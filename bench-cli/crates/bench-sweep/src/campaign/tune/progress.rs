@@ -10,12 +10,12 @@ use crate::campaign::sweep::{Event, Observer, Plan};
 use crate::record::RunRecord;
 
 /// An observer adapter that replaces the estimated duration of a run with the measured one, if available.
-pub(super) struct Measured<'a, O> {
-    pub observer: &'a mut O,
+pub(super) struct Measured<'a> {
+    pub observer: &'a mut dyn Observer,
     pub each: Option<Duration>,
 }
 
-impl<O: Observer> Observer for Measured<'_, O> {
+impl Observer for Measured<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match (event, self.each) {
             (Event::Planned(plan), Some(expected)) => {
@@ -64,7 +64,7 @@ impl Tuner<'_> {
         &self,
         pending: usize,
         best: Option<usize>,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<()> {
         if self.race.records().next().is_none() {
             return Ok(());

@@ -18,9 +18,9 @@ use crate::spec::{Node, RunSpec};
 
 /// An observer that forwards only warnings. It is used for the empty sweep that creates the search's folder,
 /// which has no progress to show.
-struct Opening<'a, O>(&'a mut O);
+struct Opening<'a>(&'a mut dyn Observer);
 
-impl<O: Observer> Observer for Opening<'_, O> {
+impl Observer for Opening<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match event {
             Event::Warned(_) => self.0.on(event),
@@ -36,7 +36,7 @@ impl Tuner<'_> {
         &mut self,
         given: &StoredSweep,
         attempts: &mut SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<()> {
         let name = given.csv.display();
         let (points, mut records) = self.matching(&given.records)?;

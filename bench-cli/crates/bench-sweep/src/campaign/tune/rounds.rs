@@ -42,7 +42,7 @@ impl Tuner<'_> {
     pub(super) fn plan(
         &mut self,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Option<Wave>> {
         self.take_failures(attempts);
         loop {
@@ -75,7 +75,7 @@ impl Tuner<'_> {
         &mut self,
         is_first: bool,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Stage> {
         let left = self.unspent(RESERVED_CHECKS);
         let next = if is_first {
@@ -101,7 +101,7 @@ impl Tuner<'_> {
         runs: &[RunSpec],
         is_first: bool,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<()> {
         let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
         self.race
@@ -122,7 +122,7 @@ impl Tuner<'_> {
         &mut self,
         ending: Ending,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Stage> {
         self.ending = ending;
         // A small budget may end the race before any candidate has a verdict. The check then gives one.
@@ -143,7 +143,7 @@ impl Tuner<'_> {
         &mut self,
         mut check: Check,
         attempts: &SweepRuns,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Stage> {
         Ok(match self.examine(&mut check, attempts, observer)? {
             Checked::NeedsMoreRuns => Stage::Checking(Box::new(check)),

@@ -77,7 +77,7 @@ pub fn run_each(
     spec: &TuneSpec,
     given: Option<&StoredSweep>,
     options: &Options,
-    observer: &mut impl Observer,
+    observer: &mut dyn Observer,
 ) -> anyhow::Result<Searches> {
     let mut options = options.clone();
     let mut searched =

@@ -111,7 +111,7 @@ impl Suspect {
         spec: &SweepSpec,
         options: &Options,
         records: &[RunRecord],
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Option<IgnoredParameter>> {
         if self.effect == Some(Effect::Present) || records.len() > MAX_WATCHED_RUNS {
             return Ok(None);

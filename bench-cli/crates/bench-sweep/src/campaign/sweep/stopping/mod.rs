@@ -66,7 +66,7 @@ impl<'a> StoppingRule<'a> {
         &mut self,
         records: &[RunRecord],
         cause: Option<&Cause>,
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Option<Futility>> {
         match self.failed_alike(records, cause) {
             None => Ok(self.ignored(records, observer)?.map(Futility::Ignored)),
@@ -96,7 +96,7 @@ impl<'a> StoppingRule<'a> {
     fn ignored(
         &mut self,
         records: &[RunRecord],
-        observer: &mut impl Observer,
+        observer: &mut dyn Observer,
     ) -> anyhow::Result<Option<IgnoredParameter>> {
         for suspect in &mut self.suspects {
             if let Some(ignored) = suspect.examine(self.spec, self.options, records, observer)? {
