@@ -120,7 +120,7 @@ impl Examination {
         let Some(answer) = answer else {
             return self.expect(
                 !has_roomy_value(plain, subject),
-                &format!("{name} finds no value, though one has room"),
+                &format!("{name} finds no value, though one has room:\n{}", swept.last_screen()),
             );
         };
         let mut fresh = RunSpec { seed: Some(4711), ..answer.run().clone() };

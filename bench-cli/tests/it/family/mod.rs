@@ -70,6 +70,13 @@ fn no_shortcut_changes_a_verdict_for_any_pair_of_choices() {
 }
 
 #[test]
+fn a_node_without_a_timer_passes_if_it_has_room() {
+    let mut designs = Design::all();
+    designs.retain(|design| !design.has_timer() && design.bug.is_none());
+    examine(&designs, small, 2, 0);
+}
+
+#[test]
 #[ignore = "slow: make statistical"]
 fn statistical_no_correct_node_is_accused() {
     let mut designs = Design::all();

@@ -22,13 +22,27 @@ const MAX_POOLED_RATIO: f64 = 2.0;
 /// A slow group at one batch timeout is expected at others within this factor too.
 const MAX_GROUP_REACH: f64 = 2.0;
 
+/// Returns, for each configuration, the value that a further run should stay below. It is infinite without `runs`.
+///
+/// `bias` is a relative error that is independent of the noise. For a latency, each of `lines` lists the indices of
+/// configurations that differ only in their batch timeout, with those timeouts.
+pub(crate) fn ceilings(runs: &[Vec<f64>], bias: f64, lines: &[Vec<(usize, f64)>]) -> Vec<f64> {
+    let groups = SlowGroup::of_each(runs);
+    let mut ceilings: Vec<f64> = groups
+        .iter()
+        .map(|group| {
+            group.as_ref().map_or(f64::INFINITY, |group| group.ceiling(groups.iter().flatten(), bias))
+        })
+        .collect();
+    for line in lines {
+        allow_for_unseen_groups(line, &groups, &mut ceilings);
+    }
+    ceilings
+}
+
 /// Raises the ceiling of a latency whose few runs may all have been fast, to that of a neighbour with both groups.
 /// Latency falls at most in proportion to the batch timeout. `line` has indices into the other two, with their timeouts.
-pub(crate) fn allow_for_unseen_groups(
-    line: &[(usize, f64)],
-    groups: &[Option<SlowGroup>],
-    ceilings: &mut [f64],
-) {
+fn allow_for_unseen_groups(line: &[(usize, f64)], groups: &[Option<SlowGroup>], ceilings: &mut [f64]) {
     let (both, single): (Vec<_>, Vec<_>) = line
         .iter()
         .copied()
@@ -45,7 +59,7 @@ pub(crate) fn allow_for_unseen_groups(
 
 /// The slowest group among the runs of one configuration.
 #[derive(Clone, Debug)]
-pub(crate) struct SlowGroup {
+struct SlowGroup {
     /// Descending.
     group: Group,
     /// Whether faster runs were left out.

@@ -1,12 +1,16 @@
 //! Explains why a value that was added to a set never reached a node, or why the node later lost it.
 
+use std::collections::HashMap;
+
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::Claim;
 use bench_harness::checker::counterexample::Counterexample;
-use bench_harness::history::{History, Op, OpValue};
+use bench_harness::history::{History, Op, OpType, OpValue};
+use bench_harness::json;
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
+use serde_json::Value as Json;
 
 use super::seconds;
 use crate::config::DATA_VARIABLE;
@@ -87,6 +91,46 @@ fn is_answered_after(journal: &Journal, request: &Message, time: u64) -> bool {
     answer.is_some_and(|answer| answer.delivered.is_some_and(|at| at >= time))
 }
 
+/// Returns whether the requests on the link of `message` had only older values after `since`, when their sender got the
+/// value of `add`. The value may then have waited in a queue to the end, and nothing shows that the sender omitted it.
+fn is_working_off_backlog(
+    history: &History,
+    journal: &Journal,
+    (add, since): (u32, u64),
+    message: &Message,
+) -> bool {
+    let mut added_at = HashMap::new();
+    for invocation in history.events().iter().filter(|event| event.kind == OpType::Invoke) {
+        if let OpValue::Element(element) = invocation.value
+            && invocation.function == history.event(add).function
+        {
+            added_at.insert(json::from_edn(&history.edn(element)).to_string(), invocation.time);
+        }
+    }
+    let mut numbers = Vec::new();
+    for later in journal.messages().iter().filter(|later| later.sent > since && !later.is_answer()) {
+        if (later.src, later.dest) == (message.src, message.dest)
+            && let Ok(body) = serde_json::from_str(&later.body)
+        {
+            collect_numbers(&body, &mut numbers);
+        }
+    }
+    let newest = numbers.iter().filter_map(|number| added_at.get(number)).max();
+    newest.is_some_and(|added| *added <= since)
+}
+
+fn collect_numbers(json: &Json, numbers: &mut Vec<String>) {
+    match json {
+        Json::Number(number) => numbers.push(number.to_string()),
+        Json::Array(items) => items.iter().for_each(|item| collect_numbers(item, numbers)),
+        Json::Object(fields) => {
+            let own = fields.iter().filter(|(name, _)| *name != "msg_id");
+            own.for_each(|(_, field)| collect_numbers(field, numbers));
+        }
+        Json::Null | Json::Bool(_) | Json::String(_) => {}
+    }
+}
+
 impl LastMessage<'_> {
     /// Returns the note shown beside the message in the timeline.
     pub(crate) fn remark(&self, counterexample: &Counterexample) -> String {
@@ -161,7 +205,7 @@ pub(crate) fn in_words(
                  {value} for {node}, and send it again until {node} has answered."
             )
         }
-        _ if *has_value => return None,
+        _ if *has_value || is_working_off_backlog(history, journal, (add, *since), message) => return None,
         _ if message.sent > *since => format!(
             "{src} never sent {value} to {node}, although it sent {node} other messages later. Check \
              when {src} omits a value that {node} needs."
@@ -218,6 +262,33 @@ mod tests {
             let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
             assert!(told.contains(expected), "{expected}: {told}");
             assert!(!told.contains("0.080 s"), "{told}");
+        }
+    }
+
+    /// n0 gets 6, 7 and 8 in turn, and n1 lacks 7.
+    #[test]
+    fn a_value_is_omitted_only_if_a_newer_one_has_overtaken_it() {
+        let history = history(
+            WorkloadKind::GSet,
+            &[
+                (5, 0, "invoke", "add", "6"),
+                (5, 0, "ok", "add", "6"),
+                (10, 0, "invoke", "add", "7"),
+                (10, 0, "ok", "add", "7"),
+                (15, 0, "invoke", "add", "8"),
+                (15, 0, "ok", "add", "8"),
+                (90, 0, "invoke", "read", "nil"),
+                (90, 0, "ok", "read", "[6 7 8]"),
+                (90, 1, "invoke", "read", "nil"),
+                (90, 1, "ok", "read", "[6 8]"),
+            ],
+        );
+        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        for (value, is_omitted) in [(6, false), (8, true)] {
+            let journal =
+                journal(&[(0, 1, 20, format!(r#"{{"type":"merge","msg_id":8,"value":[{value}]}}"#))]);
+            let hint = super::in_words(&history, &counterexamples[0], &journal);
+            assert_eq!(hint.is_some_and(|hint| hint.contains("omits a value")), is_omitted, "{value}");
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::spec::Limits;
 
 /// A check begins with this many runs, and grows by as many.
 pub(crate) const FRESH_RUNS: u32 = 4;
-const MAX_FRESH_RUNS: usize = 12;
+pub(super) const MAX_FRESH_RUNS: usize = 12;
 pub(crate) const MAX_CHECKS: usize = 5;
 
 /// Which value leaves room below the limits, by all runs of a search.

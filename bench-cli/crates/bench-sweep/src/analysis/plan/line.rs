@@ -9,11 +9,7 @@ use crate::analysis::MetricDef;
 use crate::analysis::runs::Length;
 use crate::record::RunRecord;
 use crate::spec::Limits;
-use crate::stats::ceiling::{SlowGroup, allow_for_unseen_groups};
-
-/// The room to leave for Maelstrom, under which the user will try the answer. Its medians are mostly within 3 % of
-/// ours, and were 7 % higher at worst.
-pub(crate) const ROOM_FOR_MAELSTROM: f64 = 0.05;
+use crate::stats::ceiling::ceilings;
 
 /// The load to aim for. The rest is for the error of the estimate, so that the first check usually confirms.
 pub(crate) const AIMED_LOAD: f64 = 0.97;
@@ -167,8 +163,12 @@ impl Line {
                 median_ms: mean(group, MetricDef::MEDIAN),
             });
         }
+        let room = samples.first().map_or(0.0, |sample| room_for_maelstrom(sample.record.run.engine));
+        let along_timeout = [timeouts.into_iter().enumerate().collect()];
         for (metric, limit) in limits.goal().bounds {
-            for (point, ceiling) in line.points.iter_mut().zip(ceilings(metric, &timeouts, &groups)) {
+            let runs: Vec<Vec<f64>> = groups.iter().map(|group| values(group, metric)).collect();
+            let lines = if metric.is_latency() { &along_timeout[..] } else { &[] };
+            for (point, ceiling) in line.points.iter_mut().zip(ceilings(&runs, room, lines)) {
                 let load = if metric.is_latency() { &mut point.latency } else { &mut point.cost };
                 *load = load.max(ceiling / limit);
             }
@@ -319,28 +319,20 @@ fn best_evidence<'a>(mut samples: Vec<Sample<'a>>, limits: &Limits) -> Vec<Sampl
     samples
 }
 
+fn values(samples: &[Sample<'_>], metric: &MetricDef) -> Vec<f64> {
+    samples.iter().filter_map(|sample| sample.value(metric)).collect()
+}
+
 fn mean(samples: &[Sample<'_>], metric: &MetricDef) -> f64 {
-    let values: Vec<f64> = samples.iter().filter_map(|sample| sample.value(metric)).collect();
+    let values = values(samples, metric);
     values.iter().sum::<f64>() / values.len().max(1) as f64
 }
 
-/// Returns, for each timeout, the value of `metric` that a further run should stay below.
-fn ceilings(metric: &MetricDef, timeouts: &[f64], groups: &[Vec<Sample<'_>>]) -> Vec<f64> {
-    let is_maelstrom =
-        groups.iter().flatten().any(|sample| sample.record.run.engine == EngineKind::Maelstrom);
-    let room = if is_maelstrom { 0.0 } else { ROOM_FOR_MAELSTROM };
-    let values: Vec<Vec<f64>> =
-        groups.iter().map(|group| group.iter().filter_map(|sample| sample.value(metric)).collect()).collect();
-    let slow = SlowGroup::of_each(&values);
-    let mut ceilings: Vec<f64> = slow
-        .iter()
-        .map(|group| group.as_ref().map_or(f64::INFINITY, |group| group.ceiling(slow.iter().flatten(), room)))
-        .collect();
-    if metric.is_latency() {
-        let line: Vec<(usize, f64)> = timeouts.iter().copied().enumerate().collect();
-        allow_for_unseen_groups(&line, &slow, &mut ceilings);
-    }
-    ceilings
+/// Returns the room to leave for Maelstrom, under which the user will try the answer.
+pub(crate) fn room_for_maelstrom(measured_on: EngineKind) -> f64 {
+    /// Its medians are mostly within 3 % of ours, and were 7 % higher at worst.
+    const ROOM: f64 = 0.05;
+    if measured_on == EngineKind::Maelstrom { 0.0 } else { ROOM }
 }
 
 /// Returns the distance between the timeouts that a person would write, around `ms`.

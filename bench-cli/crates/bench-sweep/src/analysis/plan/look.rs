@@ -3,13 +3,14 @@
 use bench_test::causes::Habit;
 use bench_test::options::engine::EngineKind;
 
+use super::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use super::line::Sample;
 use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::steps::Planner;
 use super::{Abridged, Batch, Halt, Question, Wave};
-use crate::analysis::MetricDef;
 use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::{Conclusions, MetricDef};
 
 /// A run that exceeds a limit by this factor needs no repetition.
 const CLEAR_MISS: f64 = 1.25;
@@ -77,5 +78,28 @@ impl<'a> Planner<'a> {
             _ => {}
         }
         if self.abridged.is_some() { Ok(()) } else { self.listed() }
+    }
+
+    /// Repeats a node without a timeout whose runs are within the limits, but too few to predict the next.
+    pub(super) fn repeat_while_too_close(&self) -> Result<(), Halt> {
+        let may_add_runs = self.question.freedom.of_runs && self.question.is_one_line();
+        if self.has_timeouts() || self.abridged.is_some() || !may_add_runs {
+            return Ok(());
+        }
+        let conclusions = self.conclude(Design::OWN);
+        let decisions = conclusions.iter().flat_map(Conclusions::decisions);
+        let mut too_close =
+            decisions.filter_map(|(_, decision)| decision.as_it_is().and(decision.too_close()));
+        let Some(node) = too_close.find(|node| node.judgement.is_within_limits()) else { return Ok(()) };
+        let further = (node.runs.len() - node.listed.len()) as u32;
+        if further as usize >= MAX_FRESH_RUNS {
+            return Ok(());
+        }
+        let mut spec = self.question.spec.clone();
+        spec.grid.repetitions += (further / FRESH_RUNS + 1) * FRESH_RUNS;
+        let mut runs = spec.runs()?;
+        runs.retain(|run| node.runs.iter().all(|done| done.run.repetition != run.repetition));
+        let batch = Batch::like(Design::OWN, Purpose::Search, &spec, runs)?;
+        Err(Halt::Run(Wave::new("check: more runs, since the first are close to a limit", batch)))
     }
 }

@@ -44,7 +44,7 @@ use bench_test::options::value::Value;
 use serde::{Deserialize, Serialize};
 
 pub use self::forecast::TIMER;
-pub(crate) use self::line::{AIMED_LOAD, ROOM_FOR_MAELSTROM, timeout_step};
+pub(crate) use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
 pub use self::outlook::Missing;
 pub(crate) use self::search::has_lost;
 use self::steps::Planner;

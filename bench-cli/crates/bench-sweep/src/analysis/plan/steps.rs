@@ -56,6 +56,7 @@ impl<'a> Planner<'a> {
         {
             return Ok(());
         }
+        self.repeat_while_too_close()?;
         self.partitions(Design::OWN, spec)?;
         self.forecast_batcher()?;
         self.first_row()?;

@@ -1,6 +1,6 @@
 //! The runs that are executed together, and where each is stored.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -70,29 +70,6 @@ impl Batch {
         let like =
             SweepSpec::like(Some(spec), &runs.iter().collect::<Vec<_>>()).context("a batch has no run")?;
         Ok(Batch::new(design, purpose, SweepSpec { axis: None, ..like }, runs))
-    }
-}
-
-impl Design {
-    pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
-    pub(crate) const TREE_FOLDER: &str = "answer/tree4";
-    pub(crate) const PROBES_FOLDER: &str = "answer/probes";
-    pub(crate) const SEARCH_FOLDER: &str = "answer/search";
-    pub(crate) const PARTITIONS_FOLDER: &str = "answer/partitions";
-
-    /// Returns the folder that has the design's `answer`, from the sweep's folder.
-    pub(crate) fn folder(self) -> &'static Path {
-        Path::new(if self.batcher { Design::BATCHER_FOLDER } else { "" })
-    }
-
-    fn folder_of(self, purpose: Purpose) -> PathBuf {
-        match purpose {
-            Purpose::Probe => self.folder().join(Design::PROBES_FOLDER),
-            Purpose::Partitions => self.folder().join(Design::PARTITIONS_FOLDER),
-            Purpose::Grid if self.tree4 => self.folder().join(Design::TREE_FOLDER),
-            Purpose::Grid => self.folder().to_owned(),
-            _ => self.folder().join(Design::SEARCH_FOLDER),
-        }
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod attempt;
 mod failure;
+mod folders;
 mod partitions;
 
 use std::path::{Path, PathBuf};

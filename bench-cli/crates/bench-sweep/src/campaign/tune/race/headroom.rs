@@ -1,10 +1,8 @@
 //! How close each candidate is to the limits, where runs are too costly for a verdict on each.
 
-use bench_test::options::engine::EngineKind;
-
 use super::{Cost, Race};
-use crate::analysis::plan::ROOM_FOR_MAELSTROM;
-use crate::stats::ceiling::{SlowGroup, allow_for_unseen_groups};
+use crate::analysis::plan::room_for_maelstrom;
+use crate::stats::ceiling::ceilings;
 
 impl Race {
     /// Recomputes the loads of all candidates, since each new run changes the pooled noise.
@@ -12,26 +10,24 @@ impl Race {
         if self.cost == Cost::Milliseconds {
             return;
         }
-        let room = if self.space.engine() == EngineKind::Maelstrom { 0.0 } else { ROOM_FOR_MAELSTROM };
-        self.candidates.iter_mut().for_each(|one| one.loads.clear());
+        let room = room_for_maelstrom(self.space.engine());
+        let along_timeout = self.lines_along_timeout();
+        self.candidates.iter_mut().for_each(|candidate| candidate.loads.clear());
         for (metric, limit) in self.limits.goal().bounds {
-            let values = |index| self.evidence(index).iter().filter_map(|run| metric.of(run)).collect();
-            let groups = SlowGroup::of_each(&(0..self.candidates.len()).map(values).collect::<Vec<_>>());
-            let ceiling = |own: &SlowGroup| own.ceiling(groups.iter().flatten(), room);
-            let mut ceilings: Vec<f64> =
-                groups.iter().map(|own| own.as_ref().map_or(f64::INFINITY, ceiling)).collect();
-            if let Some(axis) = self.space.timeout_axis().filter(|_| metric.is_latency()) {
-                for line in self.lines(axis) {
-                    let line: Vec<_> =
-                        line.into_iter().map(|index| (index, self.value(axis, index))).collect();
-                    allow_for_unseen_groups(&line, &groups, &mut ceilings);
-                }
+            let runs: Vec<Vec<f64>> = (0..self.candidates.len())
+                .map(|index| self.evidence(index).iter().filter_map(|run| metric.of(run)).collect())
+                .collect();
+            let lines = if metric.is_latency() { &along_timeout[..] } else { &[] };
+            for (candidate, ceiling) in self.candidates.iter_mut().zip(ceilings(&runs, room, lines)) {
+                candidate.loads.push(ceiling / limit);
             }
-            self.candidates
-                .iter_mut()
-                .zip(ceilings)
-                .for_each(|(one, ceiling)| one.loads.push(ceiling / limit));
         }
+    }
+
+    fn lines_along_timeout(&self) -> Vec<Vec<(usize, f64)>> {
+        let Some(axis) = self.space.timeout_axis() else { return Vec::new() };
+        let lines = self.lines(axis).into_iter();
+        lines.map(|line| line.into_iter().map(|index| (index, self.value(axis, index))).collect()).collect()
     }
 
     /// Returns a candidate's highest load. Below 1, it is expected to meet the limits.

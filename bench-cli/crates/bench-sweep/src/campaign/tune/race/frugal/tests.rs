@@ -8,7 +8,7 @@ use node::StrategyKind;
 
 use super::*;
 use crate::analysis::Metric;
-use crate::analysis::plan::ROOM_FOR_MAELSTROM;
+use crate::analysis::plan::room_for_maelstrom;
 use crate::analysis::plan::tests::models::{
     LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
 };
@@ -75,7 +75,15 @@ fn search(
 /// Regret is measured against the longest timeout at which 95 % of all runs meet the limits, with room for Maelstrom.
 fn assert_few_runs_and_little_regret(seeds: u64) {
     for (noise, max_median_regret) in [(0.005, 5.0), (0.025, 8.0), (0.05, 14.0)] {
-        let best = go_node((1000.0 / (1.0 + ROOM_FOR_MAELSTROM.max(1.645 * noise)) + 15.0) / 1.457).0;
+        let best = go_node(
+            (1000.0
+                / (1.0
+                    + room_for_maelstrom(bench_test::options::engine::EngineKind::Simulated)
+                        .max(1.645 * noise))
+                + 15.0)
+                / 1.457,
+        )
+        .0;
         let outcome = |seed| {
             let (timeout, runs, _) = tune(go_node, noise, 1000 * seed);
             (runs as f64, (go_node(timeout.unwrap()).0 / best - 1.0) * 100.0)

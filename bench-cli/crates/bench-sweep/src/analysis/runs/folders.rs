@@ -1,0 +1,28 @@
+//! Where a sweep stores the runs of each design and purpose.
+
+use std::path::{Path, PathBuf};
+
+use super::{Design, Purpose};
+
+impl Design {
+    pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
+    pub(crate) const TREE_FOLDER: &str = "answer/tree4";
+    pub(crate) const PROBES_FOLDER: &str = "answer/probes";
+    pub(crate) const SEARCH_FOLDER: &str = "answer/search";
+    pub(crate) const PARTITIONS_FOLDER: &str = "answer/partitions";
+
+    /// Returns the folder that has the design's `answer`, from the sweep's folder.
+    pub(crate) fn folder(self) -> &'static Path {
+        Path::new(if self.batcher { Design::BATCHER_FOLDER } else { "" })
+    }
+
+    pub(crate) fn folder_of(self, purpose: Purpose) -> PathBuf {
+        match purpose {
+            Purpose::Probe => self.folder().join(Design::PROBES_FOLDER),
+            Purpose::Partitions => self.folder().join(Design::PARTITIONS_FOLDER),
+            Purpose::Grid if self.tree4 => self.folder().join(Design::TREE_FOLDER),
+            Purpose::Grid => self.folder().to_owned(),
+            _ => self.folder().join(Design::SEARCH_FOLDER),
+        }
+    }
+}
