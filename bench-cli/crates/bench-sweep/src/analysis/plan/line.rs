@@ -173,9 +173,25 @@ impl Line {
                 *load = load.max(ceiling / limit);
             }
         }
+        line.distrust_cheap_estimates(&groups, limits);
         line.points.retain(|point| point.latency.is_finite() && point.cost.is_finite());
-
         line
+    }
+
+    /// Raises the cost of a short run to that of whole runs at a longer timeout, but not above what it has measured.
+    ///
+    /// The estimate for a whole run is too low if the messages grow with the length of a run, as endless retries do.
+    fn distrust_cheap_estimates(&mut self, groups: &[Vec<Sample<'_>>], limits: &Limits) {
+        let mut of_longer_timeouts = 0.0_f64;
+        for (point, group) in self.points.iter_mut().zip(groups).rev() {
+            if group[0].length.is_none() {
+                of_longer_timeouts = point.cost;
+                continue;
+            }
+            let measured = group[0].record.msgs_per_op().zip(limits.msgs_per_op);
+            let load = measured.map_or(0.0, |(messages, limit)| messages / limit);
+            point.cost = point.cost.max(of_longer_timeouts.min(load));
+        }
     }
 
     /// Finds the best timeout from `shortest_ms` to `longest_ms`.

@@ -108,3 +108,12 @@ fn no_timeout_is_checked_that_has_too_many_messages() {
         Sweep::with_timer(120, 1).finished(&|run| measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01));
     assert!(sweep.answer_ms().is_none() && sweep.attempts.checks.is_empty(), "{:?}", sweep.waves);
 }
+
+/// Under Maelstrom, a short run is expected to read too many messages. Those of this node grow with the run instead.
+#[test]
+fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
+    let sweep = Sweep::new(Some(100), 1, bench_test::options::engine::EngineKind::Maelstrom)
+        .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
+    let checked: Vec<u64> = sweep.attempts.checks.iter().map(|check| check.timeout_ms()).collect();
+    assert!(!checked.is_empty() && checked.is_sorted(), "{checked:?}");
+}
