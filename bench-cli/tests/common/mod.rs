@@ -82,6 +82,8 @@ fn reset_signals_of_children() {
 pub fn bench_cli() -> Command {
     reset_signals_of_children();
     let mut command = Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"));
+    // A figure in which a label covers another then fails the command.
+    command.env("BENCH_CLI_STRICT_PLOTS", "1");
     // Ask pyenv once, and not in each test.
     command.envs(bench_test::program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
     command

@@ -16,6 +16,9 @@
 
 mod compat;
 pub mod plot;
+#[cfg(test)]
+#[path = "../../../../node/tests/it/props.rs"]
+mod props;
 
 // Only `bench-cli` may use these. To rustdoc they are private, since it would leave out the released items of a hidden
 // module even where `compat` exports them.

@@ -60,7 +60,11 @@ fn main() -> anyhow::Result<ExitCode> {
         .sort_by_cached_key(|test| slowest.lines().position(|name| name == test.name).unwrap_or(usize::MAX));
 
     let environment = Environment::new()?;
-    suite.tests.iter_mut().for_each(|test| environment.apply(&mut test.command));
+    for test in &mut suite.tests {
+        environment.apply(&mut test.command);
+        // Every figure is then checked for labels that cover others, also one that a script draws.
+        test.command.env("BENCH_CLI_STRICT_PLOTS", "1");
+    }
 
     let began = Instant::now();
     let width = TESTS_PER_CORE * std::thread::available_parallelism()?.get();

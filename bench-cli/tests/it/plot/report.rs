@@ -195,3 +195,29 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let pages = String::from_utf8_lossy(&paper).matches("/Type /Page\n").count();
     assert_eq!(pages, 7);
 }
+
+#[test]
+fn the_verdicts_are_on_the_screen_of_a_phone() {
+    let Some(chromium) = chromium() else { return };
+    let place = tempfile::tempdir().unwrap();
+    let sweep = "sweep --engine simulated --batch-timeouts 50,800 --seed 1 --no-plots --out out";
+    bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
+    let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
+    // Chromium has no window as narrow as a phone.
+    let columns = r##"<script>
+        document.body.style.cssText = "width: 390px; margin: 0";
+        const cells = [...document.querySelector("[aria-labelledby=figures] thead").querySelectorAll("th")];
+        cells[0].scrollIntoView();
+        const isSeen = (cell) => {
+            const box = cell.getBoundingClientRect();
+            return box.right <= 390 && document.elementFromPoint(box.right - 2, box.bottom - 4) === cell;
+        };
+        document.body.dataset.seen = cells.filter(isSeen).map((cell) => cell.textContent).join(" ");
+        </script></body>"##;
+    let page = place.path().join("phone.html");
+    fs::write(&page, report.replace("</body>", columns)).unwrap();
+    let (document, _) =
+        opened_with(&chromium, &format!("file://{}", page.display()), &["--window-size=500,900"]);
+    let seen = between(&document, "data-seen=\"", "\"");
+    assert!(seen.starts_with("series timeout") && seen.ends_with(" 3d 3e"), "{seen}");
+}

@@ -27,7 +27,7 @@ pub const LEFT: i32 = 64;
 /// Pixels below a chart for the labels and the title of its horizontal axis.
 pub const BELOW: i32 = 60;
 /// Pixels that a tick label may extend past the chart's right edge. A figure for a paper is cropped there.
-const MAX_PROTRUSION: i32 = 4;
+const MAX_PROTRUSION: i32 = 3;
 /// Minimum pixels between labels of the horizontal axis. A label that would be closer is dropped.
 const LABEL_GAP: f64 = 6.0;
 /// Pixels between an axis and its tick labels.
@@ -435,7 +435,7 @@ mod tests {
     fn labels_of_a_narrow_chart_neither_touch_nor_leave_it() {
         let labels = |width| {
             let (x, y) = (Axis::logarithmic([80.0, 10_000.0]), Axis::linear(1.0));
-            let axes = Axes { left: LEFT, top: 0, width, height: 100, x, y };
+            let axes = Axes { left: LEFT, top: 10, width, height: 100, x, y };
             let size = (LEFT + width + 28, 160);
             let svg = Canvas::draw(Page::SCREEN, size, |canvas| axes.draw(canvas));
             ["5000", "10\u{2009}000"].map(|label| svg.contains(&format!(">{label}<")))
@@ -448,7 +448,7 @@ mod tests {
         let words = ["constant", "uniform", "exponential"];
         let shown = |width| {
             let (x, y) = (Axis::words(words.map(str::to_owned)), Axis::linear(1.0));
-            let axes = Axes { left: LEFT, top: 0, width, height: 100, x, y };
+            let axes = Axes { left: LEFT, top: 10, width, height: 100, x, y };
             let size = (LEFT + width + 28, 160);
             Canvas::draw(Page::SCREEN, size, |canvas| axes.draw(canvas))
         };

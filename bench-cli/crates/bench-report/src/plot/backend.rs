@@ -13,6 +13,8 @@ use plotters_backend::{
     FontTransform,
 };
 
+use super::canvas::measure;
+use super::overlaps::{Mark, Rect};
 use super::style::Colour;
 use bench_test::output::markup::escape;
 
@@ -40,13 +42,14 @@ pub(super) struct SvgBackend {
     /// The stroke of the last `<path>`, while its `d` attribute is still open. plotters draws each dash and
     /// grid line separately; merging those with the same stroke keeps the file small.
     open_path: Option<Stroke>,
+    texts: Vec<Mark>,
 }
 
 impl SvgBackend {
-    /// Returns the elements drawn, one per line.
-    pub(super) fn finish(mut self) -> String {
+    /// Returns the elements drawn, one per line, and the boxes of the texts among them.
+    pub(super) fn finish(mut self) -> (String, Vec<Mark>) {
         self.close_path();
-        self.elements
+        (self.elements, self.texts)
     }
 
     fn close_path(&mut self) {
@@ -150,6 +153,7 @@ impl DrawingBackend for SvgBackend {
             return Ok(());
         }
         let (x, y) = (coordinate(x), coordinate(y));
+        self.texts.push(Mark { text: Some(text.to_owned()), place: text_box(text, style, (x, y)) });
         let rotated = |degrees: u32| format!("transform=\"translate({x} {y}) rotate({degrees})\"");
         let position = match style.transform() {
             FontTransform::None => format!("x=\"{x}\" y=\"{y}\""),
@@ -172,6 +176,38 @@ impl DrawingBackend for SvgBackend {
         self.push(format_args!(
             "<text {position} dy=\"{dy}\"{anchor} font-size=\"{size:.2}\"{weight} {fill}>{text}</text>"
         ))
+    }
+}
+
+/// Returns the box that `text` covers if its anchor is at `(x, y)`.
+fn text_box(text: &str, style: &impl BackendTextStyle, (x, y): (f64, f64)) -> Rect {
+    // The font's measures, as shares of its size.
+    const ASCENT: f64 = 0.76;
+    const DESCENT: f64 = 0.2;
+    const HALF_X_HEIGHT: f64 = 0.264;
+    let size = to_pixels(style.size());
+    let width = measure(text, size, matches!(style.style(), FontStyle::Bold));
+    let height = (ASCENT + DESCENT) * size;
+    let start = match style.anchor().h_pos {
+        HPos::Left => 0.0,
+        HPos::Center => -width / 2.0,
+        HPos::Right => -width,
+    };
+    let baseline = match style.anchor().v_pos {
+        VPos::Top => ASCENT,
+        VPos::Center => HALF_X_HEIGHT,
+        VPos::Bottom => -HALF_X_HEIGHT,
+    };
+    let top = (baseline - ASCENT) * size;
+    match style.transform() {
+        FontTransform::None => Rect { left: x + start, top: y + top, width, height },
+        FontTransform::Rotate90 => {
+            Rect { left: x - top - height, top: y + start, width: height, height: width }
+        }
+        FontTransform::Rotate180 => Rect { left: x - start - width, top: y - top - height, width, height },
+        FontTransform::Rotate270 => {
+            Rect { left: x + top, top: y - start - width, width: height, height: width }
+        }
     }
 }
 

@@ -15,6 +15,7 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{FontDesc, FontFamily, FontStyle, TextStyle};
 
 use super::backend::{MAX_COORDINATE, SvgBackend, to_units};
+use super::overlaps::{self, Mark, Rect};
 use super::page::Page;
 pub use super::shapes::RADIUS;
 use super::shapes::{self, Element};
@@ -26,6 +27,9 @@ pub type Position = (f64, f64);
 
 /// The radius of a tooltip's hover target.
 const NOTE_RADIUS: f64 = 6.0;
+
+/// The radius of the square that a star fills.
+const STAR_RADIUS: f64 = 7.0;
 
 /// The tooltip of a point.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,14 +64,19 @@ pub struct Canvas {
     elements: String,
     /// Tooltip elements. They come last in the file, so that no other element takes their hover events.
     notes: String,
+    marks: Vec<Mark>,
+    /// Where the page ends on the right, if that is known.
+    right_edge: Option<f64>,
 }
 
 impl Canvas {
     /// Draws a plot of `width` × `height` pixels for a page and returns its SVG.
     pub fn draw(page: Page, (width, height): (i32, i32), draw: impl FnOnce(&mut Canvas)) -> String {
-        let mut canvas = Canvas::default();
-        draw(&mut canvas);
         let shown = width - 2 * page.crop();
+        let visible = Rect { left: page.crop().into(), top: 0.0, width: shown.into(), height: height.into() };
+        let mut canvas = Canvas { right_edge: Some(visible.left + visible.width), ..Canvas::default() };
+        draw(&mut canvas);
+        overlaps::assert_legible(&canvas.marks, visible);
         let svg = format!(
             "<svg width=\"{}\" height=\"{}\" viewBox=\"{} 0 {shown} {height}\" xmlns=\"http://www.w3.org/2000/svg\" \
              font-family=\"{FAMILIES}\">\n<rect width=\"{width}\" height=\"{height}\" fill=\"white\"/>\n{}{}</svg>\n",
@@ -85,7 +94,9 @@ impl Canvas {
     pub(super) fn with_root(&mut self, draw: impl FnOnce(Root) -> Result<(), DrawError>) {
         let backend = Rc::new(RefCell::new(SvgBackend::default()));
         draw(Root::from(&backend)).expect("the SVG backend cannot fail");
-        self.elements += &backend.take().finish();
+        let (elements, texts) = backend.take().finish();
+        self.elements += &elements;
+        self.marks.extend(texts);
     }
 
     /// Draws elements whose points are in pixels.
@@ -113,9 +124,11 @@ impl Canvas {
         );
     }
 
-    /// Writes left-aligned text, vertically centred on `y`.
+    /// Writes left-aligned text, vertically centred on `y`. Shortens a text that would leave the page.
     pub fn write(&mut self, (x, y): (i32, i32), text: &str, font: Font, colour: Colour) {
-        self.text((f64::from(x), f64::from(y)), Pos::new(HPos::Left, VPos::Center), text, font, colour);
+        let room = self.right_edge.map_or(f64::INFINITY, |edge| edge - f64::from(x));
+        let text = shortened(text, font, room);
+        self.text((f64::from(x), f64::from(y)), Pos::new(HPos::Left, VPos::Center), &text, font, colour);
     }
 
     /// Draws a marker with a white rim, which keeps overlapping points apart.
@@ -136,6 +149,9 @@ impl Canvas {
     /// Draws the star that marks a recommended configuration.
     pub fn star(&mut self, at: Position) {
         self.add([shapes::star(at)]);
+        let (left, top) = (at.0 - STAR_RADIUS, at.1 - STAR_RADIUS);
+        let place = Rect { left, top, width: 2.0 * STAR_RADIUS, height: 2.0 * STAR_RADIUS };
+        self.marks.push(Mark { text: None, place });
     }
 
     /// Draws a polyline in the colour and dash pattern of `look`.
@@ -213,10 +229,29 @@ pub(super) fn has_glyph(letter: char) -> bool {
 
 /// Measures text in pixels, ignoring kerning.
 pub fn text_width(text: &str, font: Font) -> f64 {
-    let glyphs = &FONTS[usize::from(font.is_bold)];
+    measure(text, font.em(), font.is_bold)
+}
+
+/// Replaces the middle of `text` by an ellipsis, if it is wider than `width` pixels. Names often differ only at the end.
+pub(super) fn shortened(text: &str, font: Font, width: f64) -> String {
+    let letters: Vec<char> = text.chars().collect();
+    let mut shown = text.to_owned();
+    for kept in (1..letters.len()).rev() {
+        if text_width(&shown, font) <= width {
+            break;
+        }
+        let (start, end) = (&letters[..kept - kept / 3], &letters[letters.len() - kept / 3..]);
+        shown = start.iter().chain(&['…']).chain(end).collect();
+    }
+    shown
+}
+
+/// Like [`text_width`], for a font size in pixels.
+pub(super) fn measure(text: &str, size: f64, is_bold: bool) -> f64 {
+    let glyphs = &FONTS[usize::from(is_bold)];
     let advance = |letter| f64::from(glyphs.h_advance_unscaled(glyphs.glyph_id(letter)));
     let em = f64::from(glyphs.units_per_em().unwrap_or(1.0));
-    text.chars().map(advance).sum::<f64>() / em * font.em()
+    text.chars().map(advance).sum::<f64>() / em * size
 }
 
 #[cfg(test)]

@@ -122,8 +122,8 @@ mod tests {
     #[test]
     fn markers_lie_under_their_tooltips_even_outside_the_axes() {
         let (x, y) = (Axis::linear(100.0), Axis::logarithmic([1.25, 80.0]));
-        let axes = Axes { left: 10, top: 20, width: 105, height: 200, x, y };
-        for (at, position) in [((50.5, 10.0), (60.5, 120.0)), ((1e300, 0.0), (115.0, 220.0))] {
+        let axes = Axes { left: 70, top: 20, width: 105, height: 200, x, y };
+        for (at, position) in [((50.5, 10.0), (120.5, 120.0)), ((1e300, 0.0), (175.0, 220.0))] {
             assert_eq!(axes.at(at.0, at.1), position);
             let svg = Canvas::draw(Page::SCREEN, (200, 300), |canvas| {
                 Chart::new(canvas, axes.clone()).markers([at], Look::solid(INK), 2.0);

@@ -7,6 +7,7 @@ use anyhow::ensure;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
+use super::canvas::{bold, shortened};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
@@ -65,7 +66,11 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
             let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
             let left = MARGIN + column * (axes::LEFT + chart.0 + MARGIN);
             let top = top + row * panel_height + CHART_TITLE;
-            layout::chart_title(canvas, (left, top), &panel.name);
+            layout::chart_title(
+                canvas,
+                (left, top),
+                &shortened(&panel.name, bold(16), (axes::LEFT + chart.0).into()),
+            );
             panel_legend.draw(canvas, (left, top));
             let axes = Axes {
                 left: left + axes::LEFT,

@@ -77,7 +77,7 @@ impl<'c, 'a> Figures<'c, 'a> {
         })
     }
 
-    /// Prepares several sweeps, whose series are named as by [`rename::across_sweeps`].
+    /// Prepares several sweeps, whose series are named as by [`rename::as_designs`].
     ///
     /// # Errors
     /// As [`Figures::new`].
@@ -87,7 +87,7 @@ impl<'c, 'a> Figures<'c, 'a> {
         renames: &[Rename],
     ) -> Result<Figures<'c, 'a>, UsageError> {
         let named = |sweeps: &[(String, Vec<Series<'a>>)], renames: &[Rename]| {
-            let names = rename::across_sweeps(renames, sweeps)?;
+            let names = rename::as_designs(renames, sweeps)?;
             let all = sweeps.iter().flat_map(|(_, series)| series).zip(names);
             Ok::<Vec<_>, UsageError>(all.map(|(one, name)| Series { name, ..one.clone() }).collect())
         };

@@ -2,37 +2,8 @@
 
 use super::axes::Axes;
 use super::canvas::{Canvas, Position, regular, text_width};
+use super::overlaps::Rect;
 use super::style::{Colour, MUTED, WHITE};
-
-/// A rectangle in pixels.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-struct Rect {
-    left: f64,
-    top: f64,
-    width: f64,
-    height: f64,
-}
-
-impl Rect {
-    fn overlaps(&self, other: &Rect) -> bool {
-        self.left < other.left + other.width
-            && other.left < self.left + self.width
-            && self.top < other.top + other.height
-            && other.top < self.top + self.height
-    }
-
-    fn is_inside(&self, other: &Rect) -> bool {
-        self.left >= other.left
-            && self.top >= other.top
-            && self.left + self.width <= other.left + other.width
-            && self.top + self.height <= other.top + other.height
-    }
-
-    /// Returns the point of the rectangle nearest to `(x, y)`.
-    fn nearest(&self, (x, y): Position) -> Position {
-        (x.clamp(self.left, self.left + self.width), y.clamp(self.top, self.top + self.height))
-    }
-}
 
 /// The bounds of a chart, and the obstacles that its labels must avoid.
 #[derive(Debug, Default)]
@@ -40,6 +11,8 @@ pub struct Labels {
     bounds: Rect,
     labels: Vec<Rect>,
     points: Vec<Rect>,
+    /// The points that no label may cover, however crowded the chart is.
+    stars: Vec<Rect>,
     /// The lines that labels should avoid, each approximated by a chain of small squares.
     lines: Vec<Rect>,
 }
@@ -60,17 +33,40 @@ impl Labels {
         self.points.push(Rect { left: x - radius, top: y - radius, width: size, height: size });
     }
 
+    /// Keeps all later labels off the star that will be drawn at a point.
+    pub(super) fn reserve_star(&mut self, point: Position) {
+        /// Pixels around a star's centre that labels leave free.
+        const RADIUS: f64 = 9.0;
+        self.avoid(point, RADIUS);
+        self.stars.extend(self.points.last());
+    }
+
+    /// Calls `write` as if the chart had no lines and no points but its stars.
+    pub(super) fn over_runs(&mut self, write: impl FnOnce(&mut Labels) -> bool) -> bool {
+        let lines = std::mem::take(&mut self.lines);
+        let points = std::mem::replace(&mut self.points, self.stars.clone());
+        let is_written = write(self);
+        self.lines.extend(lines);
+        self.points = points;
+        is_written
+    }
+
     /// Prevents labels that are placed later from covering the polyline through `corners`.
     pub fn avoid_line(&mut self, corners: &[Position]) {
         self.lines.extend(corners.windows(2).flat_map(|pair| line_boxes(pair[0], pair[1])));
     }
 
-    /// Writes a label just inside the top right corner of an area.
+    /// Writes a label just inside the top right corner of an area, or else as near to that as possible.
     pub fn write_in_corner(&mut self, canvas: &mut Canvas, (right, top): Position, label: &str) {
         const INSET: f64 = 6.0;
         let (width, height) = size(label, 13);
         let place = Rect { left: right - INSET - width, top: top + INSET, width, height };
-        self.draw_label(canvas, place, label, 13, MUTED);
+        let mut taken = self.labels.iter().chain(&self.stars);
+        if place.is_inside(&self.bounds) && !taken.any(|taken| taken.overlaps(&place)) {
+            self.draw_label(canvas, place, label, 13, MUTED);
+        } else {
+            self.write_important(canvas, (right, top), label, 13, MUTED);
+        }
     }
 
     /// Writes a label as near to `point` as possible, at most `reach` pixels away, with a leader line unless
@@ -114,14 +110,15 @@ impl Labels {
     /// Writes a label on a translucent white background, which keeps it legible over lines.
     fn draw_label(&mut self, canvas: &mut Canvas, place: Rect, label: &str, font: i32, colour: Colour) {
         let Rect { left, top, width, height } = place;
-        canvas.shade([(left - 2.0, top), (left + width + 2.0, top + height)], WHITE, 0.6);
+        let padded = Rect { left: left - 2.0, width: width + 4.0, ..place };
+        canvas.shade([(padded.left, top), (padded.left + padded.width, top + height)], WHITE, 0.6);
         canvas.write(
             (left.round() as i32, (top + height / 2.0).round() as i32),
             label,
             regular(font),
             colour,
         );
-        self.labels.push(place);
+        self.labels.push(padded);
     }
 
     /// Finds the best free rectangle of `width` × `height` within `reach` pixels of a point.

@@ -7,7 +7,7 @@ use anyhow::{bail, ensure};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{RADIUS, bold};
+use super::canvas::{RADIUS, bold, shortened};
 use super::chart::Chart;
 use super::key::{INDENT, KeyRow, KeySymbol};
 use super::layout::{self, Layout, MARGIN};
@@ -110,7 +110,7 @@ pub(crate) fn render(
             let (left, top) = (MARGIN + column * (width + MARGIN), top + row * (height + ROW_GAP));
             // The panels of a row share a vertical axis, so one title is enough.
             let y = if column == 0 { y.clone().titled(format!("{latency} (ms)")) } else { y.clone() };
-            canvas.write((left, top + 12), &panel.title, bold(16), INK);
+            canvas.write((left, top + 12), &shortened(&panel.title, bold(16), width.into()), bold(16), INK);
             for (line, row) in (1..).zip(&equations[index]) {
                 row.draw(canvas, (left, top + 14 + line * LEGEND_ROW));
             }

@@ -53,7 +53,7 @@ impl Layout<'_> {
         let top = TITLE + SUBTITLE * subtitle.len() as i32;
         let below = top + height + FOOTER_GAP;
         Canvas::draw(self.page, (total_width, below + FOOTER_LINE * footer.len() as i32), |canvas| {
-            canvas.write((MARGIN, 34), self.title, bold(24), INK);
+            canvas.write((MARGIN, 34), self.title, title_font(self.title, width), INK);
             for (line, words) in (0..).zip(&subtitle) {
                 canvas.write((MARGIN, TITLE + 4 + line * SUBTITLE), words, regular(15), MUTED);
             }
@@ -63,6 +63,12 @@ impl Layout<'_> {
             }
         })
     }
+}
+
+/// Returns the largest font in which `title` fits into `width` pixels, or else the smallest.
+fn title_font(title: &str, width: i32) -> Font {
+    let fitting = [24, 20].map(bold).into_iter().find(|font| text_width(title, *font) <= f64::from(width));
+    fitting.unwrap_or(bold(16))
 }
 
 /// Wraps lines at spaces to `width` pixels. A single word may be wider.

@@ -1,6 +1,6 @@
 //! The legend of a plot.
 
-use super::canvas::{Canvas, Font, RADIUS, bold, regular, text_width};
+use super::canvas::{Canvas, Font, RADIUS, bold, regular, shortened, text_width};
 use super::style::{Colour, INK, Look, MUTED};
 
 /// Pixels from one line to the next.
@@ -115,6 +115,13 @@ impl Entry {
         }
     }
 
+    /// Makes the entry fit into `width` pixels. A long remark leaves half of them to the name.
+    fn within(mut self, width: i32) -> Entry {
+        let for_name = width - (self.width() - self.name_end()) - self.symbol.width();
+        self.name = shortened(&self.name, self.symbol.font(), for_name.max(width / 2).into());
+        self
+    }
+
     fn draw(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
         self.symbol.draw(canvas, (x, y));
         canvas.write((x + self.symbol.width(), y), &self.name, self.symbol.font(), INK);
@@ -137,11 +144,16 @@ impl Legend {
         Legend { lines: entries.len() as i32, entries }
     }
 
+    /// Like [`Legend::column`], and shortens names to fit `width` pixels.
+    pub(super) fn column_within(entries: impl IntoIterator<Item = Entry>, width: i32) -> Legend {
+        Legend::column(entries.into_iter().map(|entry| entry.within(width)))
+    }
+
     /// Lays out entries side by side, wrapping at `width` pixels.
     pub fn row(entries: impl IntoIterator<Item = Entry>, width: i32) -> Legend {
         let (mut x, mut line) = (0, 0);
         let mut placed = Vec::new();
-        for entry in entries {
+        for entry in entries.into_iter().map(|entry| entry.within(width)) {
             let entry_width = entry.width();
             if x > 0 && x + entry_width > width {
                 (x, line) = (0, line + 1);

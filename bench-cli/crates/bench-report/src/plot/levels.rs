@@ -4,11 +4,15 @@ use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::spec::Parameter;
 
+use super::canvas::{regular, shortened};
 use super::legend::{Entry, Symbol};
 use super::limits::LimitLine;
+use super::recommended::LABEL_SIZE;
 use super::style::{Colour, INK, Look};
 
 const DASH: (i32, i32) = (10, 4);
+/// The pixels of a name in a label, which must fit into a column of a paper.
+const MAX_NAME_WIDTH: f64 = 160.0;
 
 /// The series that are drawn as levels.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +41,7 @@ impl<'a> Levels<'a> {
                 continue;
             };
             let name = if self.0.len() > 1 { &level.name } else { kind(level) };
+            let name = shortened(name, regular(LABEL_SIZE), MAX_NAME_WIDTH);
             let label = format!("{name}: {prefix}{}", metric.show(spread.median));
             lines.push(LimitLine::level(spread.median, label, look(colour)));
         }
@@ -45,7 +50,8 @@ impl<'a> Levels<'a> {
 
     /// Returns the legend's entries for lines in [`INK`].
     pub(super) fn entries(&self) -> impl Iterator<Item = Entry> {
-        self.0.iter().map(|level| Entry {
+        let drawn = self.0.iter().filter(|level| level.records.iter().any(|record| record.is_ok()));
+        drawn.map(|level| Entry {
             symbol: Symbol::Line(look(INK)),
             name: level.name.clone(),
             remark: kind(level).to_owned(),

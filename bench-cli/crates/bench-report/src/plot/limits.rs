@@ -1,6 +1,8 @@
 //! Limits and [levels](super::levels) as labelled horizontal lines.
 
+use super::canvas::{Canvas, Position};
 use super::chart::Chart;
+use super::labels::Labels;
 use super::style::{self, Colour, Look};
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::spec::Limits;
@@ -51,17 +53,31 @@ impl LimitLine {
         chart.avoid_line(&ends);
     }
 
-    /// Writes the label at the first free place along the line, or else at its right end.
+    /// Writes the label at the first free place along the line. In a crowded chart it covers runs, or gets a leader line.
     pub(super) fn label(&self, chart: &mut Chart<'_>) {
         const PLACES: u32 = 24;
         /// The label's maximum distance from the line, in pixels. Farther away, it could seem to belong to
         /// another line.
         const REACH: f64 = 7.0;
-        let colour = style::darker(self.look.colour);
-        let xs: Vec<f64> = chart.axes.x.steps(PLACES).collect();
-        if !xs.into_iter().any(|x| chart.label((x, self.value), REACH, &self.label, FONT_SIZE, colour)) {
-            let end = chart.position((chart.axes.x.end, self.value));
-            chart.labels.write_in_corner(chart.canvas, end, &self.label);
+        let places: Vec<Position> =
+            chart.axes.x.steps(PLACES).map(|x| chart.position((x, self.value))).collect();
+        let Chart { canvas, labels, .. } = chart;
+        if self.write_at_any(labels, canvas, &places, REACH) {
+            return;
         }
+        labels.over_runs(|labels| {
+            [REACH, f64::INFINITY].into_iter().any(|reach| self.write_at_any(labels, canvas, &places, reach))
+        });
+    }
+
+    fn write_at_any(
+        &self,
+        labels: &mut Labels,
+        canvas: &mut Canvas,
+        places: &[Position],
+        reach: f64,
+    ) -> bool {
+        let colour = style::darker(self.look.colour);
+        places.iter().any(|&place| labels.write(canvas, (place, reach), &self.label, FONT_SIZE, colour))
     }
 }

@@ -84,12 +84,13 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     limits.extend(levels.lines(metric, "", INK));
     let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
     let y = y.titled(axes::cost_title(metric));
+    let total_width = layout::width(page, layout::COLUMN);
     let entries = |panel: &Vec<MessageCurve<'_>>| {
         let curves = panel.iter().map(|curve| curve.entry(has_models)).chain(levels.entries());
-        Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
+        let star = Recommended::entry(recommended, panel.iter().map(|curve| curve.series));
+        Legend::column_within(curves.chain(star), total_width)
     };
     let legends: Vec<Legend> = panels.iter().map(entries).collect();
-    let total_width = layout::width(page, layout::COLUMN);
     let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
     let height = layout::height(page, width, CHART_HEIGHT);
     let total_height = legends.iter().map(|legend| legend.height() + height + axes::BELOW).sum();

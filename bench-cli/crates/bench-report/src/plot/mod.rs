@@ -13,6 +13,7 @@
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
 //! | [`labels`] | label placement without overlaps |
+//! | [`overlaps`] | asserts in tests that no label covers another |
 //! | [`side_by_side`] | replaces [`latency`] and [`messages`] if the horizontal axis has words |
 //! | [`multiples`] | splits many series into panels |
 //! | [`runs`] | runs as points with tooltips |
@@ -51,6 +52,7 @@ mod levels;
 mod limits;
 mod messages;
 mod multiples;
+mod overlaps;
 pub mod overlay;
 pub mod page;
 mod recommended;

@@ -19,12 +19,13 @@ use bench_harness::plural::count;
 use bench_sweep::analysis::conclusions::ranking::COSTS;
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
 
-/// The size of each chart in pixels.
-const CHART: (i32, i32) = (250, 290);
+/// The height of each chart on a screen, in pixels.
+const HEIGHT: i32 = 230;
 /// The height of each chart in a column of a paper, at which all fit on a page.
 const STACKED_HEIGHT: i32 = 175;
-/// The metrics of the first charts, which share a y range. Those of [`COSTS`] follow.
+/// The metrics of the first charts. Those of [`COSTS`] follow.
 const LATENCIES: &[&MetricDef] = &[MetricDef::MEDIAN, MetricDef::MAX];
 
 /// Draws the named sweeps as SVG.
@@ -76,35 +77,26 @@ pub(super) fn render(
     }
     let max_points = runs::points_per_group(curves.len() * metrics.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
+    let title = format!("Latency and cost against {}", curves[0].series.axis.words());
+    let total_width = layout::width(page, layout::COLUMN);
     let layout = Layout {
         page,
-        title: "Sweeps compared",
+        title: &title,
         subtitle: &["Points are runs; lines join the medians.", runs::thinning_notice(sizes, max_points)],
         footer: layout::settings(series),
     };
-    let legend = Legend::column(
-        curves
-            .iter()
-            .map(SweepCurve::entry)
-            .chain(levels.entries())
-            .chain(recommended::Recommended::entry(recommended, series)),
-    );
-    // The charts are side by side on a screen, and stacked in a column of a paper.
-    let charts_count = metrics.len() as i32;
-    let columns = if page.width().is_some() { 1 } else { charts_count.min(2) };
-    let rows = (charts_count + columns - 1) / columns;
-    let total_width =
-        layout::width(page, layout::COLUMN.max(columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN));
-    let width = (total_width + MARGIN) / columns - MARGIN - axes::LEFT;
-    let height = if page.width().is_some() { STACKED_HEIGHT } else { CHART.1 };
+    let entries = curves.iter().map(SweepCurve::entry).chain(levels.entries());
+    let legend =
+        Legend::row(entries.chain(recommended::Recommended::entry(recommended, series)), total_width);
+    // The charts are stacked, so that they can be read on a phone and in a column of a paper.
+    let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
+    let height = if page.width().is_some() { STACKED_HEIGHT } else { HEIGHT };
     let row_height = CHART_TITLE + height + axes::BELOW;
-    Ok(layout.draw((total_width, legend.height() + rows * row_height), |canvas, top| {
+    Ok(layout.draw((total_width, legend.height() + metrics.len() as i32 * row_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
         let top = top + legend.height() + CHART_TITLE;
-        for (index, (title, x, y)) in charts(&curves, &metrics, &lines).into_iter().enumerate() {
-            let (column, row) = (index as i32 % columns, index as i32 / columns);
-            let left = MARGIN + axes::LEFT + column * (MARGIN + axes::LEFT + width);
-            let axes = Axes { left, top: top + row * row_height, width, height, x, y };
+        for (index, (title, x, y)) in charts(&curves, &metrics, limits, &lines).into_iter().enumerate() {
+            let axes = Axes { left, top: top + index as i32 * row_height, width, height, x, y };
             layout::chart_title(canvas, (left, axes.top), &title);
             let mut chart = Chart::new(canvas, axes);
             lines[index].iter().for_each(|line| line.draw(&mut chart));
@@ -114,6 +106,7 @@ pub(super) fn render(
             let runs: Vec<_> = curves.iter().map(|curve| (curve.series, &*curve.charts[index])).collect();
             // A line's label must lie on it, whereas that of a star can move away.
             recommended::avoid_runs(&mut chart, runs.iter().flat_map(|(_, runs)| *runs));
+            recommended::reserve(&mut chart, &recommended::locate(recommended, &runs));
             lines[index].iter().for_each(|line| line.label(&mut chart));
             recommended::mark(&mut chart, recommended, &runs);
         }
@@ -145,29 +138,40 @@ fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     coloured.into_iter().map(|look| Look { dash: None, ..look }).collect()
 }
 
-/// Returns the title and axes of each chart, which cover its runs and its `limits`.
+/// Returns the title and axes of each chart, which cover its runs and its `lines`.
 fn charts(
     curves: &[SweepCurve<'_>],
     metrics: &[&MetricDef],
-    limits: &[Vec<LimitLine>],
+    limits: &[Limits],
+    lines: &[Vec<LimitLine>],
 ) -> Vec<(String, Axis, Axis)> {
-    let points = |index: usize| curves.iter().flat_map(move |curve| &curve.charts[index]).map(|run| run.at);
-    let values =
-        |index: usize| points(index).map(|at| at.1).chain(limits[index].iter().map(|line| line.value));
     let first = curves[0].series;
-    let x = Axis::of_parameter((0..metrics.len()).flat_map(points).map(|at| at.0)).titled(first.axis_title());
-    let is_latency = |index: &usize| LATENCIES.contains(&metrics[*index]);
-    let latencies = Axis::spanning((0..metrics.len()).filter(is_latency).flat_map(values));
-    let name = Series::latency_name(std::slice::from_ref(first));
-    let chart = |(index, metric): (usize, &&MetricDef)| match is_latency(&index) {
-        true => {
-            (format!("{} {name}", metric.label), x.clone(), latencies.clone().titled(format!("{name} (ms)")))
-        }
-        false => {
-            (metric.label.to_owned(), x.clone(), cost_axis(values(index).collect()).titled(metric.label))
-        }
-    };
-    metrics.iter().enumerate().map(chart).collect()
+    let runs = curves.iter().flat_map(|curve| curve.charts.iter().flatten());
+    let x = Axis::of_parameter(runs.map(|run| run.at.0)).titled(first.axis_title());
+    let latency = Series::latency_name(std::slice::from_ref(first));
+    let mut charts = Vec::new();
+    for (index, metric) in metrics.iter().enumerate() {
+        let runs = curves.iter().flat_map(|curve| &curve.charts[index]);
+        let values = runs.map(|run| run.at.1).chain(lines[index].iter().map(|line| line.value)).collect();
+        charts.push(if LATENCIES.contains(metric) {
+            let highest_limit =
+                limits.iter().filter_map(|limits| limits.goal().bound(metric)).reduce(f64::max);
+            let y = latency_axis(values, highest_limit).titled(format!("{latency} (ms)"));
+            (format!("{} {latency}", metric.label), x.clone(), y)
+        } else {
+            (metric.label.to_owned(), x.clone(), cost_axis(values).titled(metric.label))
+        });
+    }
+    charts
+}
+
+/// Returns an axis that is logarithmic if the slowest runs would press the limits into its lower half.
+fn latency_axis(values: Vec<f64>, highest_limit: Option<f64>) -> Axis {
+    if highest_limit.is_some_and(|limit| values.iter().any(|value| *value > 2.0 * limit)) {
+        Axis::logarithmic(values)
+    } else {
+        Axis::spanning(values)
+    }
 }
 
 /// Returns an axis that is logarithmic if the costliest design would flatten the others.

@@ -9,8 +9,6 @@ use super::shapes::{self, Point};
 use super::style::INK;
 use bench_sweep::analysis::{Conclusions, Series};
 
-/// Pixels around a star's centre that labels leave free.
-const STAR_RADIUS: f64 = 9.0;
 pub(super) const LABEL_SIZE: i32 = 15;
 const MAX_NAME_CHARS: usize = 32;
 
@@ -86,7 +84,7 @@ impl Recommended {
 
     /// Draws a star at a position, and a label if there is free space.
     pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
-        labels.avoid(at, STAR_RADIUS);
+        labels.reserve_star(at);
         labels.write(canvas, (at, f64::INFINITY), &self.label, LABEL_SIZE, INK);
         canvas.star(at);
     }
@@ -104,7 +102,7 @@ impl Recommended {
 /// Draws labelled stars at data points. `names` are those of all series in the chart.
 pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)], names: &[&str]) {
     // Reserve the places of all stars first, so that no star is drawn over the label of another.
-    stars.iter().for_each(|&(_, at)| chart.avoid(at, STAR_RADIUS));
+    reserve(chart, stars);
     for &(one, at) in stars {
         let at = chart.position(at);
         // A narrow chart may have no room for the series' name.
@@ -112,8 +110,17 @@ pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)],
             chart.labels.write_important(chart.canvas, at, &one.label, LABEL_SIZE, INK);
         }
     }
-    chart.draw(stars.iter().map(|&(_, at)| shapes::star(at)));
+    for &(_, at) in stars {
+        chart.canvas.star(chart.position(at));
+    }
     chart.draw(stars.iter().filter(|(one, _)| one.is_unclear).map(|&(_, at)| shapes::star_hole(at)));
+}
+
+/// Keeps later labels off the `stars`.
+pub(super) fn reserve(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)]) {
+    for &(_, at) in stars {
+        chart.labels.reserve_star(chart.position(at));
+    }
 }
 
 /// Keeps later labels off the `runs`.
@@ -129,14 +136,22 @@ pub(super) fn avoid_runs<'a>(chart: &mut Chart<'_>, runs: impl Iterator<Item = &
 /// more than once, uses its first entry. The stars' labels are placed so as not to cover any run.
 pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
     avoid_runs(chart, groups.iter().flat_map(|(_, runs)| *runs));
-    let position = |one: &Recommended| {
-        let (_, runs) = groups.iter().find(|(series, _)| series.name == one.series)?;
-        let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
-        runs::medians(&own).first().copied()
-    };
-    let stars: Vec<_> = all.iter().filter_map(|one| Some((one, position(one)?))).collect();
     let names: Vec<&str> = groups.iter().map(|(series, _)| series.name.as_str()).collect();
-    draw_stars(chart, &stars, &names);
+    draw_stars(chart, &locate(all, groups), &names);
+}
+
+/// Returns each recommended configuration that has runs in `groups`, with their median.
+pub(super) fn locate<'r>(
+    all: &'r [Recommended],
+    groups: &[(&Series<'_>, &[RunPoint<'_>])],
+) -> Vec<(&'r Recommended, Point)> {
+    let mut stars = Vec::new();
+    for star in all {
+        let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == star.series) else { continue };
+        let runs: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == star.x).copied().collect();
+        stars.extend(runs::medians(&runs).first().map(|median| (star, *median)));
+    }
+    stars
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use bench_sweep::analysis::Series;
+use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::{distinct, first_names};
 use bench_test::options::usage::UsageError;
 
@@ -60,6 +61,33 @@ pub fn across_sweeps(
     let names: Vec<String> = all().map(renamed).collect();
     renamer.ensure_valid(all().map(|(series, sweep)| join(series, sweep)), &names)?;
     Ok(names)
+}
+
+/// Like [`across_sweeps`], but a sweep of one user's node lends the node its name, as in the table of designs.
+pub(crate) fn as_designs(
+    renames: &[Rename],
+    sweeps: &[(String, Vec<Series<'_>>)],
+) -> Result<Vec<String>, UsageError> {
+    let full_names = across_sweeps(renames, sweeps)?;
+    let mut names = full_names.clone();
+    let all = sweeps.iter().flat_map(|(sweep, all)| all.iter().map(move |series| (sweep, all, series)));
+    for (shown, (sweep, of_sweep, series)) in names.iter_mut().zip(all) {
+        let design = name(renames, sweep);
+        // A series that the user has renamed keeps that name.
+        if *shown == format!("{} ({design})", series.name)
+            && let Some(rest) = only_node(of_sweep).and_then(|node| series.name.strip_prefix(&node))
+        {
+            *shown = design + rest;
+        }
+    }
+    Ok(if distinct(&names).len() == names.len() { names } else { full_names })
+}
+
+/// Returns the name of the user's node, if all `series` are of that node.
+fn only_node(series: &[Series<'_>]) -> Option<String> {
+    let runs = series.iter().filter_map(|series| Some(&series.records.first()?.run));
+    let node = runs.clone().map(RunSpec::series).min_by_key(String::len)?;
+    runs.into_iter().all(|run| run.strategy.is_none() && run.series().starts_with(&node)).then_some(node)
 }
 
 /// Renames a sweep, or the series of a configuration such as `hub at 200 ms`.

@@ -78,6 +78,9 @@ impl<'a> Strip<'a> {
     /// Labels the vertical lines, and draws the stars on the axis and the verdicts below it.
     pub(super) fn draw(&self, chart: &mut Chart<'_>) {
         let bottom = chart.axes.y.start;
+        for star in &self.stars {
+            chart.labels.reserve_star(chart.position((star.x, bottom)));
+        }
         // Near the axis, the shortest latencies and the lowest limits leave no room for labels.
         let labels = self.stars.iter().map(|one| (one.x, &one.label, INK));
         for (x, label, colour) in labels.chain(self.own.iter().map(|(x, label)| (*x, label, MUTED))) {
@@ -85,7 +88,7 @@ impl<'a> Strip<'a> {
             chart.labels.write_important(chart.canvas, (x, y + 12.0), label, LABEL_SIZE, colour);
         }
         for one in &self.stars {
-            chart.draw([shapes::star((one.x, bottom))]);
+            chart.canvas.star(chart.position((one.x, bottom)));
             chart.draw(one.is_unclear.then(|| shapes::star_hole((one.x, bottom))));
         }
         for (index, (name, verdicts)) in (0..).zip(&self.rows) {

@@ -4,7 +4,7 @@
 use super::FrontierPanel;
 use super::PanelLatency as _;
 use crate::plot::canvas::RADIUS;
-use crate::plot::recommended::{self, Recommended};
+use crate::plot::recommended::Recommended;
 use crate::plot::runs;
 use crate::plot::runs::{RunPoint, note};
 use crate::plot::shapes;
@@ -85,15 +85,19 @@ pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'
     panel.chart.markers(medians, Look::solid(style::PALE), RUN_RADIUS);
 }
 
-pub(super) fn recommend(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], all: &[Recommended]) {
+/// Returns each recommended configuration of `curves`, with its median.
+pub(super) fn stars<'r>(
+    which: FrontLatency,
+    curves: &[FrontierCurve<'_>],
+    all: &'r [Recommended],
+) -> Vec<(&'r Recommended, Point)> {
     let mut stars = Vec::new();
     for curve in curves {
-        for (record, at) in curve.medians(panel.which) {
+        for (record, at) in curve.medians(which) {
             stars.extend(Recommended::at(all, curve.series, curve.series.x(record)).map(|one| (one, at)));
         }
     }
-    let names: Vec<&str> = curves.iter().map(|curve| curve.series.name.as_str()).collect();
-    recommended::draw_stars(&mut panel.chart, &stars, &names);
+    stars
 }
 
 /// Labels a few medians of each curve with their x parameter. Skips recommended configurations, which already

@@ -15,7 +15,7 @@ use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::multiples::multiples;
-use super::recommended::Recommended;
+use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
 use super::shapes;
 use super::style::{self, Look, MUTED};
@@ -222,13 +222,16 @@ impl<'a> Scene<'a> {
 
     fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
+        let stars = curves::stars(panel.which, own, self.recommended);
+        recommended::reserve(&mut panel.chart, &stars);
         // Draw all lines and points first, so that the labels can be placed around them.
         self.limits.iter().for_each(|limits| draw_limits(panel, limits));
         curves::draw_pale(panel, &self.curves[..row.start]);
         curves::draw_pale(panel, &self.curves[row.end..]);
         draw_published(panel, &self.published);
         curves::draw(panel, own, self.recommended);
-        curves::recommend(panel, own, self.recommended);
+        let names: Vec<&str> = own.iter().map(|curve| curve.series.name.as_str()).collect();
+        recommended::draw_stars(&mut panel.chart, &stars, &names);
         curves::label(panel, own, self.recommended);
         if panel.chart.axes.width >= MIN_WIDTH_FOR_NAMES {
             label_published(panel, &self.published);

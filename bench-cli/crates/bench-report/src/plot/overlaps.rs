@@ -1,0 +1,71 @@
+//! The box of each text of a figure, by which tests assert that none covers another or leaves the page.
+
+use super::canvas::Position;
+
+/// If this is set, a figure with such a text panics. The tests set it for the commands that they start.
+const STRICT_VARIABLE: &str = "BENCH_CLI_STRICT_PLOTS";
+
+/// A rectangle in pixels.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Rect {
+    pub(super) left: f64,
+    pub(super) top: f64,
+    pub(super) width: f64,
+    pub(super) height: f64,
+}
+
+impl Rect {
+    pub(super) fn overlaps(&self, other: &Rect) -> bool {
+        self.left < other.left + other.width
+            && other.left < self.left + self.width
+            && self.top < other.top + other.height
+            && other.top < self.top + self.height
+    }
+
+    pub(super) fn is_inside(&self, other: &Rect) -> bool {
+        self.left >= other.left
+            && self.top >= other.top
+            && self.left + self.width <= other.left + other.width
+            && self.top + self.height <= other.top + other.height
+    }
+
+    /// Returns the point of the rectangle nearest to `(x, y)`.
+    pub(super) fn nearest(&self, (x, y): Position) -> Position {
+        (x.clamp(self.left, self.left + self.width), y.clamp(self.top, self.top + self.height))
+    }
+}
+
+/// A text or a star, with the box that its ink covers.
+#[derive(Clone, Debug)]
+pub(super) struct Mark {
+    /// `None` for a star.
+    pub(super) text: Option<String>,
+    pub(super) place: Rect,
+}
+
+/// Panics in tests if one of `marks` covers a text, or a text is not within `page`.
+pub(super) fn assert_legible(marks: &[Mark], page: Rect) {
+    if cfg!(test) || std::env::var_os(STRICT_VARIABLE).is_some() {
+        let faults = faults(marks, page);
+        assert!(faults.is_empty(), "{}", faults.join("\n"));
+    }
+}
+
+fn faults(marks: &[Mark], page: Rect) -> Vec<String> {
+    let mut faults = Vec::new();
+    for (index, mark) in marks.iter().enumerate() {
+        let name = mark.text.as_deref().unwrap_or("a star");
+        if mark.text.is_some() && !mark.place.is_inside(&page) {
+            faults.push(format!("{name:?} at {:?} leaves the page {page:?}", mark.place));
+        }
+        for earlier in marks[..index].iter().filter(|earlier| earlier.place.overlaps(&mark.place)) {
+            if mark.text.is_some() || earlier.text.is_some() {
+                faults.push(format!("{name:?} covers {:?}", earlier.text.as_deref().unwrap_or("a star")));
+            }
+        }
+    }
+    faults
+}
+
+#[cfg(test)]
+mod tests;

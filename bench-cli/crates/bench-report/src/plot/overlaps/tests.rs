@@ -1,0 +1,153 @@
+//! Every figure that a test draws is checked. These tests draw crowded ones, and show that the check can fail.
+
+use std::time::Duration;
+
+use bench_sweep::analysis::conclusions::combined::{Combined, Part};
+use bench_sweep::analysis::{SweepRuns, View};
+use bench_sweep::examples::with_bytes;
+use bench_sweep::record::{RunRecord, StableLatencies};
+use bench_sweep::spec::{Limits, Node};
+use proptest::collection::vec;
+use proptest::prelude::*;
+
+use crate::plot::Figures;
+use crate::plot::canvas::{Canvas, regular};
+use crate::plot::page::Page;
+use crate::plot::style::INK;
+
+fn write_at(places: &[(i32, i32)]) -> String {
+    Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
+        places.iter().for_each(|place| canvas.write(*place, "3d: max < 600 ms", regular(15), INK));
+    })
+}
+
+#[test]
+fn lines_of_text_may_follow_each_other_closely() {
+    assert_eq!(write_at(&[(5, 10), (5, 25)]).matches("<text").count(), 2);
+}
+
+#[test]
+#[should_panic(expected = "covers")]
+fn a_label_on_another_fails() {
+    write_at(&[(5, 10), (60, 16)]);
+}
+
+#[test]
+#[should_panic(expected = "leaves the page")]
+fn a_label_beyond_the_page_fails() {
+    write_at(&[(5, 58)]);
+}
+
+#[test]
+#[should_panic(expected = "\"a star\" covers")]
+fn a_star_on_a_label_fails() {
+    Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
+        canvas.write((5, 10), "3d: max < 600 ms", regular(15), INK);
+        canvas.star((40.0, 12.0));
+    });
+}
+
+/// A node whose latency rises with its timeout. Without timeouts, it is drawn as a level.
+#[derive(Clone, Debug)]
+struct Design {
+    name: String,
+    timeouts_ms: Vec<u64>,
+    base_ms: u64,
+    slope: u64,
+    messages: f64,
+}
+
+impl Design {
+    fn rows(&self) -> Vec<RunRecord> {
+        let mut timeouts: Vec<Option<u64>> = self.timeouts_ms.iter().copied().map(Some).collect();
+        if timeouts.is_empty() {
+            timeouts.push(None);
+        }
+        timeouts.into_iter().flat_map(|ms| (1..=3).map(move |repetition| self.row(ms, repetition))).collect()
+    }
+
+    fn row(&self, timeout_ms: Option<u64>, repetition: u32) -> RunRecord {
+        let ms = timeout_ms.unwrap_or(0);
+        let messages = self.messages * 50.0 / (ms + 50) as f64;
+        let median = Duration::from_millis(self.base_ms + self.slope * ms / 2 + u64::from(repetition));
+        let max = median * 3 / 2;
+        with_bytes(ms, repetition, 80.0 * messages).with(|record| {
+            record.run.node = Node::Program("glomers".into());
+            record.run.strategy = None;
+            record.run.batch_timeout = timeout_ms.map(Duration::from_millis);
+            record.metrics_mut().msgs_per_op = Some(messages);
+            *record.stable_mut() =
+                StableLatencies { p0: Duration::ZERO, p50: median, p95: max, p99: max, max };
+        })
+    }
+}
+
+fn designs() -> impl Strategy<Value = Design> {
+    let timeouts = proptest::sample::subsequence(vec![50, 100, 150, 300, 500, 800], 0..=6);
+    let name = prop_oneof![4 => "[a-z]{3,10}", 1 => "([a-z]{3,10} ){8}x"];
+    (name, prop_oneof![Just(Vec::new()), timeouts], 50..700_u64, 1..12_u64, 1.0..90.0).prop_map(
+        |(name, timeouts_ms, base_ms, slope, messages)| Design {
+            name,
+            timeouts_ms,
+            base_ms,
+            slope,
+            messages,
+        },
+    )
+}
+
+fn limits() -> impl Strategy<Value = Vec<Limits>> {
+    let custom = (1.0..60.0_f64, 200..3000_u64).prop_map(|(messages, max_ms)| {
+        let max = Some(Duration::from_millis(max_ms));
+        vec![Limits { msgs_per_op: Some(messages.round()), max, ..Limits::default() }]
+    });
+    prop_oneof![3 => proptest::sample::subsequence(Limits::CHALLENGES.to_vec(), 0..=2), 1 => custom]
+}
+
+/// Draws every figure of `designs`, and returns that of their comparison.
+fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
+    let sweeps: Vec<(String, SweepRuns)> = (1..)
+        .zip(designs)
+        .map(|(number, design)| (format!("{}{number}", design.name), SweepRuns::from_rows(&design.rows())))
+        .collect();
+    let parts: Vec<Part<'_>> = sweeps.iter().map(|(label, runs)| Part { label, runs, axis: None }).collect();
+    let combined = Combined::new(&parts, View::new(limits));
+    let figures = Figures::from_combined(&combined, page, &[]).unwrap();
+    assert!(!figures.draw_all(|_, _| {}).is_empty());
+    figures.draw_comparison(&combined).unwrap()
+}
+
+#[test]
+fn the_figure_of_designs_has_the_names_of_the_table_and_room_around_the_limits() {
+    let design = |name: &str, timeouts_ms: &[u64], slope| Design {
+        name: name.to_owned(),
+        timeouts_ms: timeouts_ms.to_vec(),
+        base_ms: 430,
+        slope,
+        messages: 18.0,
+    };
+    let designs = [design("naive", &[], 1), design("grid", &[50, 800], 11), design("star", &[50, 800], 1)];
+    let svg = draw(&designs, &Limits::CHALLENGES, Page::SCREEN);
+    for text in
+        [">naive1<", ">star3<", ">Latency and cost against batch timeout<", "latency (ms), log scale<"]
+    {
+        assert!(svg.contains(text), "{text}");
+    }
+    for label in [">3d: median &lt; 400 ms<", ">3d: max &lt; 600 ms<", ">no batching: 432 ms<"] {
+        assert!(svg.contains(label), "{label}");
+    }
+}
+
+proptest! {
+    #![proptest_config(crate::props::config(24))]
+
+    #[test]
+    fn no_label_covers_another_for_any_designs_limits_and_levels(
+        designs in vec(designs(), 2..=5),
+        limits in limits(),
+        is_on_paper: bool,
+    ) {
+        let page = if is_on_paper { Page::paper(84.0, None, true).unwrap() } else { Page::SCREEN };
+        draw(&designs, &limits, page);
+    }
+}
