@@ -32,7 +32,7 @@ use crate::cli::usage::one_of;
 pub struct RunArgs {
     /// Number of parallel runs
     ///
-    /// [default: 1 with Maelstrom, which starts during the recovery of the one before; 1 per core in simulated time, 4 per core in real time; fewer if the first
+    /// [default: with Maelstrom 1, and the next starts while it recovers, which --jobs 1 prevents; 1 per core in simulated time, 4 per core in real time; fewer if the first
     /// run of --bin needs much CPU]
     #[arg(long, alias = "parallel", value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::plan::{Plan, plan};
+use bench_sweep::analysis::plan::{Agenda, plan};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
@@ -39,12 +39,12 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
 fn print_plan(
     spec: &SweepSpec,
     left: Option<Vec<RunSpec>>,
-    plan: Option<&Plan>,
+    plan: Option<&Agenda>,
     options: &Options,
 ) -> anyhow::Result<ExitCode> {
     /// The maximum number of runs to list, which keeps the output of a huge sweep readable.
     const MAX_LISTED_RUNS: usize = 1000;
-    let planned = plan.map_or(0, Plan::runs_left);
+    let planned = plan.map_or(0, Agenda::runs_left);
     if left.as_ref().is_some_and(Vec::is_empty) && planned == 0 {
         errln!("all runs are done already; nothing was done");
         return Ok(ExitCode::SUCCESS);

@@ -1,13 +1,45 @@
-//! The order of the flags in the help of `sweep`.
+//! The order and the groups of the flags in the help of `sweep`.
 
 use clap::Arg;
 
-/// The flags of the README.
+/// The flags of the README, which come first.
 const FIRST: [&str; 4] = ["source", "challenge", "name", "answer-only"];
 
-/// Moves `arg` to the top if the README has it.
-pub(super) fn readme_first(arg: Arg) -> Arg {
-    let position = FIRST.iter().position(|flag| arg.get_long() == Some(flag));
+/// The headings of the flags that `sweep` shares with other commands, where they have none.
+const GROUPS: [(&str, &[&str]); 4] = [
+    ("Node", &["strategy", "vary", "bin", "build", "node-args", "node-env", "batcher", "label"]),
+    ("Values", &["spec", "batch-timeout", "param", "runs", "sample", "x"]),
+    ("Output", &["out", "format", "fit-range", "no-plots", "keep", "fail-if", "quiet", "verbose"]),
+    (
+        "Execution",
+        &[
+            "engine",
+            "real-time",
+            "maelstrom",
+            "seed",
+            "jobs",
+            "run-timeout",
+            "skip-preflight",
+            "shard",
+            "force",
+            "retry-failed",
+            "dry-run",
+        ],
+    ),
+];
+
+/// Moves `arg` to the top if the README has it, and else into its group.
+pub(super) fn arrange(arg: Arg) -> Arg {
+    let flag = arg.get_long().unwrap_or_default();
+    let position = FIRST.iter().position(|first| *first == flag);
     let order = position.unwrap_or(FIRST.len() + arg.get_display_order());
-    arg.display_order(order)
+    match GROUPS.iter().find(|(_, flags)| flags.contains(&flag)) {
+        Some((heading, _)) if !is_short_help() => arg.help_heading(*heading).display_order(order),
+        _ => arg.display_order(order),
+    }
+}
+
+/// With the headings, `-h` would not fit a screen. clap cannot show a heading only in the long help.
+fn is_short_help() -> bool {
+    std::env::args_os().any(|word| word == "-h")
 }

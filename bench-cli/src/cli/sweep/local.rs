@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bench_sweep::analysis::plan::{Plan, Question};
+use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder, versions};
 use bench_sweep::spec::{Node, SweepSpec};
@@ -148,12 +148,12 @@ impl LocalSweep {
     }
 
     /// Makes the runs. Also returns the last plan.
-    pub fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, Plan)> {
+    pub fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, Agenda)> {
         let LocalSweep { spec, options, .. } = self;
         if options.shard.is_some() {
             let sweep = sweep::run(spec, options, screen)?;
             let end = if sweep.stopped { End::Interrupted } else { End::Finished };
-            return Ok((Ended { sweep, end }, Plan::default()));
+            return Ok((Ended { sweep, end }, Agenda::default()));
         }
         sweep::validate(spec, options)?;
         let question = self.question(args)?;

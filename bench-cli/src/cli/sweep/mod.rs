@@ -51,7 +51,7 @@ use super::signals::INTERRUPTED;
 #[derive(Clone, Debug, Args)]
 #[command(
     mut_args(settings_args::with_lists),
-    mut_args(help::readme_first),
+    mut_args(help::arrange),
     after_help = "Examples:
   bench-cli sweep --source . --challenge 3e
   bench-cli sweep --bin ./gossip --param fanout=1..=5 --node-args '{fanout}'",

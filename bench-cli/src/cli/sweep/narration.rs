@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_report::sentences;
 use bench_sweep::analysis::conclusions::{Candidate, Decision};
-use bench_sweep::analysis::plan::{Plan, Question};
+use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, patch_file};
@@ -53,7 +53,7 @@ impl<'a> Narration<'a> {
     }
 
     /// Withdraws each announced answer that no longer stands, and announces those that are new.
-    fn update_answers(&mut self, plan: &Plan, attempts: &SweepRuns) -> anyhow::Result<()> {
+    fn update_answers(&mut self, plan: &Agenda, attempts: &SweepRuns) -> anyhow::Result<()> {
         let conclusions = conclude(attempts, View::new(&self.question.limits));
         let confirmed: Vec<_> = decisions(&conclusions).filter_map(confirmed_answer).collect();
 
@@ -138,7 +138,7 @@ impl Observer for Narration<'_> {
 }
 
 impl Narrator for Narration<'_> {
-    fn planned(&mut self, plan: &Plan, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+    fn planned(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
         if let Some(attempts) = attempts.filter(|attempts| plan.has_follow_up && !attempts.grid().is_empty())
         {
             self.update_answers(plan, attempts)?;

@@ -121,6 +121,10 @@ fn help_headings_have_only_their_own_flags() {
         let flags = lines.filter_map(|line| line.strip_prefix("      --"));
         flags.map(|flag| flag.split([' ', '=']).next().unwrap().to_owned()).collect::<Vec<_>>()
     };
+    assert_eq!(group("sweep", "Options"), ["source", "challenge", "name", "answer-only"]);
+    for (heading, flag) in [("Node", "bin"), ("Values", "runs"), ("Output", "out"), ("Execution", "jobs")] {
+        assert!(group("sweep", heading).contains(&flag.to_owned()), "{heading}");
+    }
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
     assert_eq!(
         group("plot", "Figures for a paper"),

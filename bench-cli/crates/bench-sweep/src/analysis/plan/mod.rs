@@ -92,7 +92,7 @@ pub struct Freedom {
 
 /// What to do next.
 #[derive(Clone, Debug, Default)]
-pub struct Plan {
+pub struct Agenda {
     /// `None` if the sweep is finished.
     pub wave: Option<Wave>,
     /// The steps that `wave` and the later ones belong to.
@@ -111,7 +111,7 @@ pub struct Plan {
     pub searched: Vec<Design>,
 }
 
-impl Plan {
+impl Agenda {
     /// Returns the number of runs that are expected from now on.
     pub fn runs_left(&self) -> usize {
         self.wave.iter().flat_map(Wave::runs).count() + self.runs_after
@@ -162,7 +162,7 @@ impl From<anyhow::Error> for Halt {
 ///
 /// # Errors
 /// If the node's arguments cannot be built for a run.
-pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Plan> {
+pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Agenda> {
     let mut attempts = Cow::Borrowed(attempts);
     let mut revisions = Vec::new();
     loop {
@@ -180,7 +180,7 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Plan> {
                 continue;
             }
         };
-        return Ok(Plan { revisions, ..planner.into_plan(wave) });
+        return Ok(Agenda { revisions, ..planner.into_plan(wave) });
     }
 }
 

@@ -3,7 +3,7 @@
 use super::check::FRESH_RUNS;
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
-use super::{Batch, Plan, Question, Wave, plan};
+use super::{Agenda, Batch, Question, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
 use crate::analysis::runs::{Design, Purpose, RunCount, Searcher};
@@ -44,7 +44,7 @@ impl Missing {
 }
 
 /// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
-fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Plan) -> bool {
+fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Agenda) -> bool {
     let bounds = |limits: &Limits| limits.goal().bounds;
     let has_same_limits =
         sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
@@ -55,7 +55,7 @@ fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Plan)
 }
 
 impl Planner<'_> {
-    pub(super) fn into_plan(self, wave: Option<Wave>) -> Plan {
+    pub(super) fn into_plan(self, wave: Option<Wave>) -> Agenda {
         let mut steps: Vec<(Missing, usize)> = Vec::new();
         if let Some(wave) = &wave {
             steps.extend(wave.batches.iter().map(|batch| (self.step_of(batch), 0)));
@@ -67,7 +67,7 @@ impl Planner<'_> {
                 missing.push(step);
             }
         }
-        Plan {
+        Agenda {
             wave,
             missing,
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),

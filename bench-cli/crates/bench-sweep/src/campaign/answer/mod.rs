@@ -2,11 +2,11 @@
 //!
 //! The runs that lead to the answer lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid.
 
+pub(crate) mod batches;
 pub(crate) mod manifest;
 mod patches;
 pub(crate) mod removal;
 mod stored;
-pub(crate) mod waves;
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ pub use self::patches::patch_file;
 use super::sweep::{End, Ended, Event, Existing, Observer, Options, SweepResult, ledger};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Freedom, Plan, Question, plan};
+use crate::analysis::plan::{Agenda, Freedom, Question, plan};
 use crate::analysis::runs::Searcher;
 use crate::spec::{Limits, SweepSpec};
 
@@ -26,7 +26,7 @@ const PATCHES: &str = "answer/patches";
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
     /// Announces the next wave. The `attempts` so far are absent until the folder is known to hold this sweep.
-    fn planned(&mut self, _plan: &Plan, _attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+    fn planned(&mut self, _plan: &Agenda, _attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
         Ok(())
     }
 }
@@ -83,11 +83,11 @@ pub fn run(
     question: &Question,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, Plan)> {
+) -> anyhow::Result<(Ended, Agenda)> {
     let mut attempts = attempts_so_far(options);
     let first = plan(question, &attempts)?;
     narrator.planned(&first, None)?;
-    let mut ended = waves::execute_first(
+    let mut ended = batches::execute_first(
         &first.wave.clone().unwrap_or_default(),
         &question.spec,
         &attempts,
@@ -111,7 +111,7 @@ pub fn run(
         }
         narrator.planned(&next, Some(&attempts))?;
         let Some(wave) = &next.wave else { return Ok((ended, next)) };
-        ended = match waves::execute(wave, &question.spec, options, narrator) {
+        ended = match batches::execute(wave, &question.spec, options, narrator) {
             Err(error) if wave.batches.iter().any(|batch| batch.folder != Path::new("")) => {
                 narrator.on(Event::Warned(&format!(
                     "warning: the runs beside the listed values have ended early: {error:#}"
@@ -139,7 +139,7 @@ fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
 /// Stores what the rows do not say: the confirmations, the patches, the failures, and whether runs are to come.
 fn store(
     question: &Question,
-    plan: &Plan,
+    plan: &Agenda,
     attempts: &mut SweepRuns,
     options: &Options,
 ) -> anyhow::Result<()> {
@@ -220,7 +220,7 @@ pub fn adopt(
     };
     if let Some(wave) = plan(&question, &read(&searches.searched, options))?.wave {
         observer.on(Event::Noted(&wave.note))?;
-        waves::execute_batches(&wave, options, observer)?;
+        batches::execute_batches(&wave, options, observer)?;
     }
     ledger::write(&options.directory, &read(&searches.searched, options))
 }

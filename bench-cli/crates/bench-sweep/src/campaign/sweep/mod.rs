@@ -12,6 +12,7 @@ mod kept_node;
 pub(crate) mod ledger;
 mod options;
 pub mod origin;
+pub(crate) mod parts;
 mod prepared;
 mod recorder;
 pub(crate) mod replaced;
@@ -21,7 +22,6 @@ mod space;
 mod stopping;
 #[doc(hidden)]
 pub mod versions;
-pub(crate) mod wave;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -34,6 +34,7 @@ pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
+use self::parts::Part;
 pub use self::prepared::pending_runs;
 pub use self::resume::ended_runs;
 pub(super) use self::resume::{
@@ -43,7 +44,6 @@ use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
 pub use self::stopping::{Futility, IgnoredParameter, Watch};
-use self::wave::Part;
 use crate::analysis::SweepRuns;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
@@ -256,7 +256,7 @@ pub fn run_chosen(
     };
     let is_whole = matches!(part.runs, Runs::All);
     let sweep =
-        wave::execute(vec![part], &options.directory, options.preflight, observer)?.swap_remove(0).sweep;
+        parts::execute(vec![part], &options.directory, options.preflight, observer)?.swap_remove(0).sweep;
     if is_whole && !sweep.records.is_empty()
         || sweep.records.iter().any(|record| record.measured.attempts > 1)
     {

@@ -56,7 +56,7 @@ use self::rounds::Stage;
 #[doc(hidden)]
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
-use super::answer::waves;
+use super::answer::batches;
 use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult, folder, ledger};
 use crate::analysis::advice::{Assessed, PROOF};
 use crate::analysis::plan::Wave;
@@ -334,7 +334,7 @@ impl<'a> Tuner<'a> {
         if !self.resumes() {
             folder::ensure_owned_by_sweep(&directory, &earlier)?;
         }
-        let ended = waves::execute_batches(wave, &self.options, observer)?.sweep;
+        let ended = batches::execute_batches(wave, &self.options, observer)?.sweep;
         if ended.stopped && ended.records.is_empty() && !self.resumes() {
             return Ok(true);
         }

@@ -7,7 +7,7 @@ use bench_test::options::value::Value;
 use bench_test::options::value_list::ValueList;
 
 use super::models::LIMITS;
-use crate::analysis::plan::{Abridged, Batch, Freedom, Plan, Question, plan};
+use crate::analysis::plan::{Abridged, Agenda, Batch, Freedom, Question, plan};
 use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -79,7 +79,7 @@ impl Sweep {
 
     /// Makes at most `max_runs` of the next wave. Returns whether there was one.
     pub fn step(&mut self, max_runs: usize, measure: Measure<'_>) -> bool {
-        let Plan { wave, revisions, is_answered, abridged, .. } =
+        let Agenda { wave, revisions, is_answered, abridged, .. } =
             plan(&self.question, &self.attempts).unwrap();
         revisions.iter().for_each(|revision| self.attempts.revise(revision));
         self.abridged = abridged;

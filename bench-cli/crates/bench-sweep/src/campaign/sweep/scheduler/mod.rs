@@ -5,10 +5,10 @@
 
 mod jobs;
 mod launch;
+mod launches;
 mod overlap;
 mod pacing;
 mod usage;
-mod waves;
 
 use std::collections::{HashMap, VecDeque};
 use std::path::PathBuf;
@@ -25,11 +25,11 @@ use tokio::time::sleep_until;
 
 pub use self::jobs::{Jobs, Pace};
 use self::launch::{Hold, prepare};
+use self::launches::Waves;
 pub(crate) use self::overlap::Overlap;
 pub(crate) use self::pacing::Pacing;
 use self::pacing::{Active, Disturbance};
 use self::usage::Timeout;
-use self::waves::Waves;
 use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress};

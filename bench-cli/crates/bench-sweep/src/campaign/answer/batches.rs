@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
-use crate::campaign::sweep::wave::{self, Part};
+use crate::campaign::sweep::parts::{self, Part};
 use crate::campaign::sweep::{
     CSV_FILE, Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
 };
@@ -57,7 +57,7 @@ fn execute_with_grid(
     let mut parts = parts(wave, options)?;
     parts.sort_by_key(|part| part.options.directory != options.directory);
     parts[0].spec.clone_from(spec);
-    Ok(wave::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
+    Ok(parts::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
 }
 
 /// Executes a wave of `tune`, and returns how its first batch has ended.
@@ -66,7 +66,7 @@ pub(crate) fn execute_batches(
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    Ok(wave::execute(parts(wave, options)?, &options.directory, options.preflight, observer)?.swap_remove(0))
+    Ok(parts::execute(parts(wave, options)?, &options.directory, options.preflight, observer)?.swap_remove(0))
 }
 
 /// Adds `batch`, or its runs to the batch that has the same folder.
