@@ -77,7 +77,7 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
     let redone = std::fs::read_to_string(&csv).unwrap();
     let started = common::records(&place.path().join("out"))[0].measured.started_at.unwrap();
     let year = format!("{}-", started.strftime("%Y"));
-    std::fs::write(&csv, redone.replace(&format!(",{year}"), ",9999-")).unwrap();
+    std::fs::write(&csv, redone.replace(&format!(",{year}"), ",9000-")).unwrap();
     let (success, refused) = said("");
     assert!(!success && refused.contains("4 runs in out/confirm/sweep.csv are older"), "{refused}");
     // --force and a new folder both start a confirmation without old runs, so no dates are compared.
