@@ -11,10 +11,10 @@ use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::wave::at_timeouts;
 use super::{Batch, Halt, Revision, Wave};
 
-use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::runs::{Attempt, Check, Design, Failure, FailureKind, Purpose};
+use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -350,11 +350,18 @@ impl<'a> Search<'a> {
         (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
     }
 
-    /// Returns whether `ms` has runs, and all of them were within the limits.
+    /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.
     fn may_pass(&self, ms: u64, known: &[Sample<'_>]) -> bool {
         let mut samples =
             known.iter().filter(|sample| sample.record.batch_timeout_ms() == Some(ms)).peekable();
+        // Whole runs at a longer timeout would overrule a short one that promises few messages.
+        let mut longer = known.iter().filter(|sample| sample.record.batch_timeout_ms() > Some(ms));
+        let is_too_costly = full_runs_at(known, ms).is_empty()
+            && longer.any(|sample| {
+                sample.length.is_none() && sample.missed(&self.limits, 1.0).contains(&MetricDef::MSGS_PER_OP)
+            });
         samples.peek().is_some()
+            && !is_too_costly
             && samples.all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())
     }
 
