@@ -149,9 +149,7 @@ impl Canvas {
     /// Draws the star that marks a recommended configuration.
     pub fn star(&mut self, at: Position) {
         self.add([shapes::star(at)]);
-        let (left, top) = (at.0 - STAR_RADIUS, at.1 - STAR_RADIUS);
-        let place = Rect { left, top, width: 2.0 * STAR_RADIUS, height: 2.0 * STAR_RADIUS };
-        self.marks.push(Mark { text: None, place });
+        self.marks.push(Mark { text: None, place: Rect::around(at, STAR_RADIUS) });
     }
 
     /// Draws a polyline in the colour and dash pattern of `look`.
@@ -240,7 +238,9 @@ pub(super) fn shortened(text: &str, font: Font, width: f64) -> String {
         if text_width(&shown, font) <= width {
             break;
         }
-        let (start, end) = (&letters[..kept - kept / 3], &letters[letters.len() - kept / 3..]);
+        let kept_at_end = kept / 3;
+        let start = &letters[..kept - kept_at_end];
+        let end = &letters[letters.len() - kept_at_end..];
         shown = start.iter().chain(&['…']).chain(end).collect();
     }
     shown

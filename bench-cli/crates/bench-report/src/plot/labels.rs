@@ -28,9 +28,8 @@ impl Labels {
     }
 
     /// Keeps later labels at least `radius` pixels from a point.
-    pub fn avoid(&mut self, (x, y): Position, radius: f64) {
-        let size = 2.0 * radius;
-        self.points.push(Rect { left: x - radius, top: y - radius, width: size, height: size });
+    pub fn avoid(&mut self, point: Position, radius: f64) {
+        self.points.push(Rect::around(point, radius));
     }
 
     /// Keeps all later labels off the star that will be drawn at a point.
@@ -38,7 +37,7 @@ impl Labels {
         /// Pixels around a star's centre that labels leave free.
         const RADIUS: f64 = 9.0;
         self.avoid(point, RADIUS);
-        self.stars.extend(self.points.last());
+        self.stars.push(Rect::around(point, RADIUS));
     }
 
     /// Calls `write` as if the chart had no lines and no points but its stars.
@@ -190,7 +189,7 @@ fn line_boxes(from: Position, to: Position) -> Vec<Rect> {
     let square = |step: u32| {
         let share = f64::from(step) / steps;
         let at = (from.0 + (to.0 - from.0) * share, from.1 + (to.1 - from.1) * share);
-        Rect { left: at.0 - 2.0, top: at.1 - 2.0, width: 4.0, height: 4.0 }
+        Rect::around(at, 2.0)
     };
     (0..=steps as u32).map(square).collect()
 }

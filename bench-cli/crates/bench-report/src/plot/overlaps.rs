@@ -15,6 +15,11 @@ pub(super) struct Rect {
 }
 
 impl Rect {
+    /// Returns the square that reaches `radius` pixels from a point in each direction.
+    pub(super) fn around((x, y): Position, radius: f64) -> Rect {
+        Rect { left: x - radius, top: y - radius, width: 2.0 * radius, height: 2.0 * radius }
+    }
+
     pub(super) fn overlaps(&self, other: &Rect) -> bool {
         self.left < other.left + other.width
             && other.left < self.left + self.width

@@ -24,7 +24,7 @@ use bench_sweep::spec::Limits;
 /// The height of each chart on a screen, in pixels.
 const HEIGHT: i32 = 230;
 /// The height of each chart in a column of a paper, at which all fit on a page.
-const STACKED_HEIGHT: i32 = 175;
+const HEIGHT_ON_PAPER: i32 = 175;
 /// The metrics of the first charts. Those of [`COSTS`] follow.
 const LATENCIES: &[&MetricDef] = &[MetricDef::MEDIAN, MetricDef::MAX];
 
@@ -89,8 +89,9 @@ pub(super) fn render(
     let legend =
         Legend::row(entries.chain(recommended::Recommended::entry(recommended, series)), total_width);
     // The charts are stacked, so that they can be read on a phone and in a column of a paper.
-    let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
-    let height = if page.width().is_some() { STACKED_HEIGHT } else { HEIGHT };
+    let left = MARGIN + axes::LEFT;
+    let width = total_width - axes::LEFT;
+    let height = if page.width().is_some() { HEIGHT_ON_PAPER } else { HEIGHT };
     let row_height = CHART_TITLE + height + axes::BELOW;
     Ok(layout.draw((total_width, legend.height() + metrics.len() as i32 * row_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
