@@ -1,4 +1,5 @@
-//! Methods of earlier releases, which nothing in this workspace may use, and conversions to released types.
+//! Methods of earlier releases, which nothing in this workspace may use, conversions to released types, and rules for
+//! the folders that those releases have written.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -10,7 +11,8 @@ use bench_test::spacing::evenly_spaced;
 use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
-use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, Warning};
+use crate::analysis::plan::{Agenda, Missing};
+use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, SweepRuns, Warning};
 use crate::engine::in_process::SimulatedRun;
 use crate::record::{Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
@@ -18,6 +20,17 @@ use crate::spec::{Grid, Limits, SweepSpec};
 use crate::stats::groups::Groups;
 use crate::stats::lack_of_fit::LackOfFit;
 use crate::stats::least_squares::Line;
+
+/// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
+pub(crate) fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Agenda) -> bool {
+    let bounds = |limits: &Limits| limits.goal().bounds;
+    let has_same_limits =
+        sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
+    // Releases that store their freedom also store whether runs are to come.
+    let has_ended = sweep.freedom.is_some()
+        || plan.missing == [Missing::Partitions] && sweep.has_run_with_partitions() && limits.len() == 1;
+    has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()
+}
 
 impl Assessed {
     #[doc(hidden)]

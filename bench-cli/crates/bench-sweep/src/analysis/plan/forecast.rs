@@ -10,12 +10,12 @@ use super::listed::missing_rows;
 use super::search::Search;
 use super::steps::Planner;
 use super::wave::at_timeouts;
-use super::{Batch, Halt, Wave};
+use super::{Batch, Halt};
 use crate::analysis::passing::Judge;
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
-use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
+use crate::spec::{Limits, Parameter, SweepSpec};
 
 /// The parameter that gives the node's own timer its value, where `batch_timeout` is that of a batcher.
 pub const TIMER: &str = "timer";
@@ -28,6 +28,7 @@ pub(super) const LINE_RUNS: u32 = 2;
 
 /// A tree has fewer hops than the topologies that it replaces, and so allows a longer timeout.
 const TREE_FACTOR: f64 = 1.3;
+const TREE_NOTE: &str = "forecast: with --topology tree4";
 
 impl<'a> Planner<'a> {
     /// Finds the answer with a batcher, if the node needs fewer messages than any timeout of its own gives.
@@ -92,13 +93,9 @@ impl<'a> Planner<'a> {
             return false;
         };
         let mut fresh = forecast.checks.iter().flat_map(|check| &check.runs).peekable();
-        let mut samples = forecast
-            .attempts()
-            .into_iter()
-            .map(|attempt| Sample { record: attempt.record, length: attempt.length });
         match fresh.peek() {
             Some(_) => fresh.all(|record| !record.is_ok()),
-            None => samples.any(|sample| sample.spoils_forecast()),
+            None => forecast.attempts().iter().any(|attempt| Sample::of(attempt).spoils_forecast()),
         }
     }
 
@@ -134,10 +131,7 @@ impl<'a> Planner<'a> {
         attempts.retain(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Partitions);
         // Later rows must not add a forecast to an answer that has been announced.
         attempts.retain(|attempt| !self.begins_with_answer() || attempt.purpose != Purpose::Grid);
-        let runs: Vec<Sample<'_>> = attempts
-            .iter()
-            .map(|attempt| Sample { record: attempt.record, length: attempt.length })
-            .collect();
+        let runs: Vec<Sample<'_>> = attempts.iter().map(Sample::of).collect();
         let mut missed = self.question.limits.iter();
         let limits = missed.rfind(|limits| !runs.iter().any(|run| limits.are_met_by(run.record)))?;
         let suitable = runs.iter().filter(|run| {
@@ -167,14 +161,12 @@ impl<'a> Planner<'a> {
         }
         let stored = self.sweep.of_design(Design::BATCHER).filter(|runs| !runs.grid().is_empty());
         let stored = stored.and_then(|runs| runs.spec.as_ref());
-        let mut repetitions = if freedom.of_runs { LINE_RUNS } else { spec.grid.repetitions };
+        let repetitions = match (stored.map(|stored| stored.grid.repetitions), freedom.of_runs) {
+            (begun, true) => begun.unwrap_or(LINE_RUNS),
+            (begun, false) => spec.grid.repetitions.max(begun.unwrap_or(0)),
+        };
         let mut timeouts: Vec<u64> = match stored {
             Some(stored) => {
-                repetitions = if freedom.of_runs {
-                    stored.grid.repetitions
-                } else {
-                    repetitions.max(stored.grid.repetitions)
-                };
                 let values = stored.grid.values(&Parameter::BatchTimeout);
                 values.iter().filter_map(|choice| Some(choice.value.size()? as u64)).collect()
             }
@@ -210,7 +202,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let batch = Batch::new(Design::BATCHER, Purpose::Grid, spec.clone(), runs);
-        Err(Halt::Run(Wave::new("forecast: with a batcher in front of the node", batch)))
+        Halt::run("forecast: with a batcher in front of the node", batch)
     }
 
     /// Returns the design that `tree4` would change, if the sweep may forecast that.
@@ -243,13 +235,14 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let Some(start_ms) = start.batch_timeout_ms() else {
-            return runs_on_tree(&search, &search.spec).map(drop);
+            return search.whole_runs(&search.spec, Purpose::Grid, TREE_NOTE).map(drop);
         };
         let mut known = search.probe(Vec::new(), TREE_FACTOR * start_ms as f64)?;
         for _ in 0..MAX_CHECKS {
             let aim = search.aim(&Line::new(&known, &search.limits));
             let ms = aim.timeout_ms().unwrap_or(start_ms);
-            let fresh = runs_on_tree(&search, &at_timeouts(&search.spec, &[ms], FRESH_RUNS))?;
+            let check = at_timeouts(&search.spec, &[ms], FRESH_RUNS);
+            let fresh = search.whole_runs(&check, Purpose::Grid, TREE_NOTE)?;
             known.extend(&fresh);
             let room = search.room(ms, &Line::new(&known, &search.limits));
             let fresh: Vec<RunRecord> = fresh.iter().map(|sample| sample.record.clone()).collect();
@@ -261,19 +254,6 @@ impl<'a> Planner<'a> {
         }
         Ok(())
     }
-}
-
-fn runs_on_tree<'a>(search: &Search<'a>, spec: &SweepSpec) -> Result<Vec<Sample<'a>>, Halt> {
-    let planned = spec.runs()?;
-    let mut rows = search.samples(&[Purpose::Grid]);
-    rows.retain(|row| planned.iter().any(|run| run.slot() == row.record.run.slot()));
-    let is_missing = |run: &RunSpec| rows.iter().all(|row| row.record.run.slot() != run.slot());
-    let missing: Vec<RunSpec> = planned.into_iter().filter(is_missing).collect();
-    if missing.is_empty() {
-        return Ok(rows);
-    }
-    let batch = Batch::new(search.design, Purpose::Grid, spec.clone(), missing);
-    Err(Halt::Run(Wave::new("forecast: with --topology tree4", batch)))
 }
 
 /// Returns whether a run misses the limit on messages and no other, and is no storm, which batching would only hide.

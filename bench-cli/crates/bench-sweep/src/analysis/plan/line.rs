@@ -6,7 +6,7 @@ use bench_test::causes::Habit;
 use bench_test::options::engine::EngineKind;
 
 use crate::analysis::MetricDef;
-use crate::analysis::runs::Length;
+use crate::analysis::runs::{Attempt, Length};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::ceiling::ceilings;
@@ -62,7 +62,6 @@ pub(super) enum Aim {
 pub(super) struct Line {
     /// By ascending timeout.
     pub points: Vec<Point>,
-
     /// The timeouts at which the node has failed.
     pub failed_ms: Vec<f64>,
     /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast) or lost values.
@@ -83,6 +82,10 @@ impl<'a> Sample<'a> {
         Sample { record, length: None }
     }
 
+    pub(super) fn of(attempt: &Attempt<'a>) -> Sample<'a> {
+        Sample { record: attempt.record, length: attempt.length }
+    }
+
     pub(super) fn is_storm(&self) -> bool {
         self.record.storm().is_some()
     }
@@ -91,11 +94,8 @@ impl<'a> Sample<'a> {
     pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<&'static MetricDef> {
         let mut bounds = limits.goal().bounds;
         bounds.retain(|(metric, limit)| self.value(metric).is_some_and(|value| value >= factor * limit));
-        bounds
-            .into_iter()
-            .map(|(metric, _)| metric)
-            .filter(|metric| !(metric.is_latency() && self.record.is_late()))
-            .collect()
+        let missed = bounds.into_iter().map(|(metric, _)| metric);
+        missed.filter(|metric| !(metric.is_latency() && self.record.is_late())).collect()
     }
 
     /// Returns whether this short run shows that a forecast is not worth its runs: the node's clients wait for the batcher,
@@ -155,13 +155,8 @@ impl Line {
             by_timeout.into_values().map(|group| best_evidence(group, limits)).collect();
         for (&ms, group) in timeouts.iter().zip(&groups) {
             let messages = mean(group, MetricDef::MSGS_PER_OP);
-            line.points.push(Point {
-                ms,
-                latency: 0.0,
-                cost: 0.0,
-                messages,
-                median_ms: mean(group, MetricDef::MEDIAN),
-            });
+            let median_ms = mean(group, MetricDef::MEDIAN);
+            line.points.push(Point { ms, latency: 0.0, cost: 0.0, messages, median_ms });
         }
         let room = samples.first().map_or(0.0, |sample| room_for_maelstrom(sample.record.run.engine));
         let along_timeout = [timeouts.into_iter().enumerate().collect()];
@@ -214,11 +209,9 @@ impl Line {
         if let Some(ms) = roomy.filter(|ms| self.cost_at(*ms as f64) < 1.0) {
             return Aim::Roomy(ms);
         }
-
-        match (
-            possible(MAX_SQUEEZED_LOAD).min_by(|a, b| self.load_at(*a).total_cmp(&self.load_at(*b))),
-            roomy,
-        ) {
+        let squeezed =
+            possible(MAX_SQUEEZED_LOAD).min_by(|a, b| self.load_at(*a).total_cmp(&self.load_at(*b)));
+        match (squeezed, roomy) {
             (Some(ms), _) if self.load_at(ms) <= MAX_SQUEEZED_LOAD => Aim::Squeezed(ms),
             (_, Some(ms)) => Aim::TooCostly(ms),
             (_, None) => Aim::TooSlow,
@@ -251,6 +244,10 @@ impl Line {
 
     pub(super) fn load_at(&self, ms: u64) -> f64 {
         self.latency_at(ms as f64).max(self.cost_at(ms as f64))
+    }
+
+    pub(super) fn is_too_costly(&self, ms: u64) -> bool {
+        self.cost_at(ms as f64) > MAX_SQUEEZED_LOAD
     }
 
     fn latency_at(&self, ms: f64) -> f64 {

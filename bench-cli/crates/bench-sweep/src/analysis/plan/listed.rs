@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use bench_test::options::list::Choice;
 
 use super::steps::Planner;
-use super::{Batch, Halt, Question, Wave};
+use super::{Batch, Halt, Question};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
 use crate::record::RunRecord;
@@ -46,7 +46,7 @@ impl<'a> Planner<'a> {
 
     pub(super) fn listed(&self) -> Result<(), Halt> {
         let runs = self.missing_listed()?;
-        if runs.is_empty() { Ok(()) } else { Err(Halt::Run(Wave::new("", self.rows(runs)))) }
+        if runs.is_empty() { Ok(()) } else { Halt::run("", self.rows(runs)) }
     }
 
     pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
@@ -55,7 +55,7 @@ impl<'a> Planner<'a> {
 
     /// Halts until `sweep.csv` has a row, without which no other command can read the sweep.
     pub(super) fn first_row(&self) -> Result<(), Halt> {
-        self.cheap_row(false)?.map_or(Ok(()), |batch| Err(Halt::Run(Wave::new("", batch))))
+        self.cheap_row(false)?.map_or(Ok(()), |batch| Halt::run("", batch))
     }
 
     /// Returns a listed run if there is no row yet: the node as it is written, unless that would hold up a check.
@@ -96,7 +96,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let batch = Batch::like(Design::OWN, Purpose::AsWritten, spec, runs)?;
-        Err(Halt::Run(Wave::new("for comparison: the source as it is written", batch)))
+        Halt::run("for comparison: the source as it is written", batch)
     }
 }
 

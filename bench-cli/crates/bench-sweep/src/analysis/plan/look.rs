@@ -8,7 +8,7 @@ use super::line::Sample;
 use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::steps::Planner;
-use super::{Abridged, Batch, Halt, Question, Wave};
+use super::{Abridged, Batch, Halt, Question};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{Conclusions, MetricDef};
 
@@ -49,17 +49,14 @@ impl<'a> Planner<'a> {
             let max_messages = Some(max_messages(&short, &whole, limits));
             Batch { max_messages, ..Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])? }
         };
-        Err(Halt::Run(Wave::new("look: the node as it is written", batch)))
+        Halt::run("look: the node as it is written", batch)
     }
 
     /// Repeats at full length what a short run has found wrong, and ends the sweep if that fails too.
     pub(super) fn examine_failure(&mut self) -> Result<(), Halt> {
         let Some(run) = self.run_as_written()? else { return Ok(()) };
         let Some(row) = self.row_as_written() else {
-            return Err(Halt::Run(Wave::new(
-                "look: the node as it is written, at full length",
-                self.rows(vec![run]),
-            )));
+            return Halt::run("look: the node as it is written, at full length", self.rows(vec![run]));
         };
         if row.has_failed() && self.question.ends_at_failure {
             self.abridge(Abridged::Fails);
@@ -100,6 +97,6 @@ impl<'a> Planner<'a> {
         let mut runs = spec.runs()?;
         runs.retain(|run| node.runs.iter().all(|done| done.run.repetition != run.repetition));
         let batch = Batch::like(Design::OWN, Purpose::Search, &spec, runs)?;
-        Err(Halt::Run(Wave::new("check: more runs, since the first are close to a limit", batch)))
+        Halt::run("check: more runs, since the first are close to a limit", batch)
     }
 }

@@ -51,7 +51,7 @@ use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
 use super::conclusions::is_tried_with_partitions;
-use super::runs::{Confirmation, Design};
+use super::runs::Design;
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
@@ -152,6 +152,13 @@ enum Halt {
     Invalid(anyhow::Error),
 }
 
+impl Halt {
+    /// Asks for a wave of one batch. `note` tells the user what it is for.
+    fn run<T>(note: impl Into<String>, batch: Batch) -> Result<T, Halt> {
+        Err(Halt::Run(Wave::new(note, batch)))
+    }
+}
+
 impl From<anyhow::Error> for Halt {
     fn from(error: anyhow::Error) -> Halt {
         Halt::Invalid(error)
@@ -235,25 +242,5 @@ impl Question {
             earlier_answer_ms: attempts.earlier_answer_ms,
             spec,
         })
-    }
-}
-
-impl SweepRuns {
-    /// Changes the confirmations of one design.
-    pub fn revise(&mut self, revision: &Revision) {
-        if self.design != revision.design {
-            return self.forecasts.iter_mut().for_each(|forecast| forecast.revise(revision));
-        }
-        let Revision { confirmed, withdrawn, limits, .. } = revision;
-        self.confirmations.retain(|old| !confirmed.contains(&old.check) && !withdrawn.contains(&old.check));
-        for folder in confirmed {
-            let checks = self.checks.iter().filter(|check| check.folder == *folder);
-            self.confirmations.extend(checks.map(|check| Confirmation {
-                check: folder.clone(),
-                goal: limits.goal(),
-                scenario: String::new(),
-                runs: check.runs.clone(),
-            }));
-        }
     }
 }

@@ -7,6 +7,7 @@ use super::{Agenda, Batch, Question, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
 use crate::analysis::runs::{Design, Purpose, RunCount, Searcher};
+use crate::compat::has_ended_by_its_own_rules;
 use crate::spec::Limits;
 
 /// A step that is unfinished.
@@ -41,17 +42,6 @@ impl Missing {
         missing.extend(gaps.confirm.map(Missing::Confirm));
         missing
     }
-}
-
-/// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
-fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Agenda) -> bool {
-    let bounds = |limits: &Limits| limits.goal().bounds;
-    let has_same_limits =
-        sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
-    // Releases that store their freedom also store whether runs are to come.
-    let has_ended = sweep.freedom.is_some()
-        || plan.missing == [Missing::Partitions] && sweep.has_run_with_partitions() && limits.len() == 1;
-    has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()
 }
 
 impl Planner<'_> {

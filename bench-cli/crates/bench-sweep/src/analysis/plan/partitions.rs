@@ -41,13 +41,9 @@ impl Planner<'_> {
         let mut runs = measured.chain(self.run_as_written()?).filter_map(|run| with_partitions(&run));
         match runs.find(|run| run.settings == *settings) {
             Some(run) if *can_search && !written.is_empty() && self.sweep.partitioned(&run).is_none() => {
-                let batch = Batch::like(
-                    Design::OWN,
-                    Purpose::Partitions,
-                    spec,
-                    vec![RunSpec { seed: *seed, ..run }],
-                )?;
-                Err(Halt::Run(Wave::new("check: as it is written, with partitions", batch)))
+                let run = RunSpec { seed: *seed, ..run };
+                let batch = Batch::like(Design::OWN, Purpose::Partitions, spec, vec![run])?;
+                Halt::run("check: as it is written, with partitions", batch)
             }
             _ => Ok(()),
         }
@@ -65,10 +61,7 @@ impl Planner<'_> {
         if runs.is_empty() {
             return Ok(());
         }
-        Err(Halt::Run(Wave::new(
-            "check: with partitions",
-            Batch::like(design, Purpose::Partitions, spec, runs)?,
-        )))
+        Halt::run("check: with partitions", Batch::like(design, Purpose::Partitions, spec, runs)?)
     }
 
     fn awaits_grid(&self, design: Design) -> bool {

@@ -11,10 +11,10 @@ use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::wave::at_timeouts;
 use super::{Batch, Halt, Revision, Wave};
 
+use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::passing::{Judge, NextRun};
-use crate::analysis::runs::{Attempt, Check, Design, Failure, FailureKind, Purpose};
-use crate::analysis::{MetricDef, SweepRuns};
+use crate::analysis::runs::{Check, Design, Failure, FailureKind, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -66,7 +66,7 @@ impl<'a> Search<'a> {
         let mut attempts = self.sweep.attempts();
         attempts.retain(|attempt| attempt.retried.is_none() && attempt.design == self.design);
         attempts.retain(|attempt| purposes.contains(&attempt.purpose) && self.has(&attempt.record.run));
-        attempts.into_iter().map(|Attempt { record, length, .. }| Sample { record, length }).collect()
+        attempts.iter().map(Sample::of).collect()
     }
 
     /// Returns the result of the `short` run, if it has been made.
@@ -151,7 +151,7 @@ impl<'a> Search<'a> {
         let note = format!("search: try {} ms in short runs{}", timeouts.join(" and "), self.design.suffix());
         let max_messages = missing.iter().map(|short| max_messages(short, &self.run, &[self.limits])).max();
         let batch = Batch::like(self.design, Purpose::Probe, &self.spec, missing)?;
-        Err(Halt::Run(Wave::new(note, Batch { max_messages, ..batch })))
+        Halt::run(note, Batch { max_messages, ..batch })
     }
 
     /// Returns a whole run at the most promising timeout, if `probes` point to none that passes. They cannot decide that.
@@ -168,16 +168,26 @@ impl<'a> Search<'a> {
             Aim::Roomy(_) | Aim::Squeezed(_) => None,
         };
         let Some(ms) = promising else { return Ok(None) };
-        let run = at_timeouts(&self.spec, &[ms], 1).runs()?.remove(0);
-        let mut whole = self.samples(&[Purpose::Grid, Purpose::Search, Purpose::AsWritten]).into_iter();
-        if let Some(sample) = whole.find(|sample| sample.record.run.slot() == run.slot()) {
-            return Ok(Some(sample));
-        }
         let purpose = if self.written_ms == Some(ms) { Purpose::Grid } else { Purpose::Search };
-        Err(Halt::Run(Wave::new(
-            format!("search: {ms} ms in a whole run"),
-            Batch::like(self.design, purpose, &self.spec, vec![run])?,
-        )))
+        let note = format!("search: {ms} ms in a whole run");
+        Ok(self.whole_runs(&at_timeouts(&self.spec, &[ms], 1), purpose, &note)?.pop())
+    }
+
+    /// Returns the runs of `spec`. Halts to make the missing ones, for `purpose`.
+    pub(super) fn whole_runs(
+        &self,
+        spec: &SweepSpec,
+        purpose: Purpose,
+        note: &str,
+    ) -> Result<Vec<Sample<'a>>, Halt> {
+        let mut missing = spec.runs()?;
+        let mut samples = self.samples(&[Purpose::Grid, Purpose::Search, Purpose::AsWritten]);
+        samples.retain(|sample| missing.iter().any(|run| run.slot() == sample.record.run.slot()));
+        missing.retain(|run| samples.iter().all(|sample| sample.record.run.slot() != run.slot()));
+        if missing.is_empty() {
+            return Ok(samples);
+        }
+        Halt::run(note, Batch::new(self.design, purpose, spec.clone(), missing))
     }
 
     /// Lists the checks on this line within these limits, oldest first.
@@ -328,8 +338,7 @@ impl<'a> Search<'a> {
             Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(ms),
             Aim::TooCostly(_) | Aim::TooSlow => None,
         };
-        let written =
-            self.written_ms.filter(|ms| self.may_pass(*ms, known) && !line.failed_ms.contains(&(*ms as f64)));
+        let written = self.written_ms.filter(|ms| self.may_pass(*ms, line, known));
         // Only whole runs can show that the change is not worth a patch.
         if let (Some(ms), Some(best)) = (written, best)
             && ms < best
@@ -351,17 +360,13 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.
-    fn may_pass(&self, ms: u64, known: &[Sample<'_>]) -> bool {
+    fn may_pass(&self, ms: u64, line: &Line, known: &[Sample<'_>]) -> bool {
         let mut samples =
             known.iter().filter(|sample| sample.record.batch_timeout_ms() == Some(ms)).peekable();
-        // Whole runs at a longer timeout would overrule a short one that promises few messages.
-        let mut longer = known.iter().filter(|sample| sample.record.batch_timeout_ms() > Some(ms));
-        let is_too_costly = full_runs_at(known, ms).is_empty()
-            && longer.any(|sample| {
-                sample.length.is_none() && sample.missed(&self.limits, 1.0).contains(&MetricDef::MSGS_PER_OP)
-            });
+        let is_too_costly = full_runs_at(known, ms).is_empty() && line.is_too_costly(ms);
         samples.peek().is_some()
             && !is_too_costly
+            && !line.failed_ms.contains(&(ms as f64))
             && samples.all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())
     }
 

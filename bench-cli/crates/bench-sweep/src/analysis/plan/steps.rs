@@ -203,7 +203,6 @@ impl<'a> Planner<'a> {
             known.retain(|sample| {
                 sample.length.is_some() || sample.record.batch_timeout_ms() == search.written_ms
             });
-
             known.extend(search.second_opinion(&known)?);
         }
         search.confirm(known).map(Some)
@@ -246,12 +245,8 @@ impl<'a> Planner<'a> {
             }
             let Some(search) = self.best_series(decision, design, spec)? else { continue };
             if !self.has_ended(&search, runs) {
-                search.confirm(search.samples(&[
-                    Purpose::Grid,
-                    Purpose::AsWritten,
-                    Purpose::Search,
-                    Purpose::Confirm,
-                ]))?;
+                let whole = [Purpose::Grid, Purpose::AsWritten, Purpose::Search, Purpose::Confirm];
+                search.confirm(search.samples(&whole))?;
             }
         }
         self.searched.push(design);
@@ -280,11 +275,8 @@ impl<'a> Planner<'a> {
                 candidates.any(|other| other.is_on_line_of(run) && self.question.is_as_written(other));
             search.written_ms = self.written_ms().filter(|_| has_written && !design.batcher);
             if !self.question.freedom.of_timeouts {
-                search.range_ms = line
-                    .points
-                    .first()
-                    .zip(line.points.last())
-                    .map(|(first, last)| (first.ms as u64, last.ms as u64));
+                let ends = line.points.first().zip(line.points.last());
+                search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));
             }
             let messages = search.aim(&line).timeout_ms().map_or(f64::INFINITY, |ms| line.messages_at(ms));
             if best.as_ref().is_none_or(|(fewest, _)| messages < *fewest) {

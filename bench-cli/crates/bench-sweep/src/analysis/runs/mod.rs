@@ -17,7 +17,7 @@ pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
 pub use self::failure::{Failure, FailureKind};
 use super::Goal;
 use super::conclusions::routes;
-use super::plan::{Abridged, Freedom};
+use super::plan::{Abridged, Freedom, Revision};
 use super::series::routes_show_idle_timer;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord};
@@ -195,6 +195,24 @@ impl SweepRuns {
             return Some(self);
         }
         self.forecasts.iter().find_map(|forecast| forecast.of_design(design))
+    }
+
+    /// Changes the confirmations of one design.
+    pub fn revise(&mut self, revision: &Revision) {
+        if self.design != revision.design {
+            return self.forecasts.iter_mut().for_each(|forecast| forecast.revise(revision));
+        }
+        let Revision { confirmed, withdrawn, limits, .. } = revision;
+        self.confirmations.retain(|old| !confirmed.contains(&old.check) && !withdrawn.contains(&old.check));
+        for folder in confirmed {
+            let checks = self.checks.iter().filter(|check| check.folder == *folder);
+            self.confirmations.extend(checks.map(|check| Confirmation {
+                check: folder.clone(),
+                goal: limits.goal(),
+                scenario: String::new(),
+                runs: check.runs.clone(),
+            }));
+        }
     }
 
     /// Makes the paths of all logs relative to the sweep that has this one in its `subfolder`.

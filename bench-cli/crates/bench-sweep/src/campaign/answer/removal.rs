@@ -9,7 +9,6 @@ use super::PATCHES;
 use super::manifest::{FILE, FOLDER};
 use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{self, files_in};
-use crate::campaign::tune;
 
 const PARTS: [&str; 4] =
     [Design::PROBES_FOLDER, Design::SEARCH_FOLDER, Design::PARTITIONS_FOLDER, Design::TREE_FOLDER];
@@ -27,7 +26,7 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
             foreign.extend(others);
             foreign.extend(foreign_files(&entry));
         } else if PARTS.iter().any(|part| entry == sweep.join(part)) {
-            let checks = tune::check_folders(&entry);
+            let checks = folder::check_folders(&entry);
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| !checks.contains(file));
             foreign.extend(others);

@@ -237,7 +237,7 @@ impl Reader<'_> {
 
     /// Adds the checks of the search in the subfolder `search`.
     fn add_checks(&mut self, search: &Path) {
-        for check in tune::check_folders(&self.directory.join(search)) {
+        for check in folder::check_folders(&self.directory.join(search)) {
             let subfolder = search.join(check.file_name().unwrap_or_default());
             let runs = self.records_in(&subfolder);
             self.add_replaced(&subfolder, &runs, Purpose::Check);

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
 use crate::analysis::plan::Abridged;
+use crate::analysis::runs::Check;
 use crate::campaign::answer;
 use crate::campaign::answer::manifest::Manifest;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
@@ -62,6 +63,14 @@ pub const COPY_FOLDER: &str = "node-copy";
 /// Returns the path of a sweep's CSV, given either the sweep's folder or the CSV itself.
 pub fn csv_of(path: &Path) -> PathBuf {
     if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() }
+}
+
+/// Lists the `check-N` folders of the search in `directory`.
+pub(crate) fn check_folders(directory: &Path) -> Vec<PathBuf> {
+    (1..)
+        .map(|number| directory.join(Check::folder_name(number)))
+        .take_while(|check| check.join(SPEC_FILE).exists() || check.join(CSV_FILE).exists())
+        .collect()
 }
 
 /// Returns the folder for one shard of the sweep in `folder`.

@@ -7,9 +7,7 @@ use std::time::{Duration, Instant};
 use bench_test::options::durations::{DefaultUnit, parse_duration};
 
 use super::Tuner;
-use super::check_folders;
-use crate::campaign::sweep::CSV_FILE;
-use crate::record::{RunRecord, csv_file};
+use crate::record::RunRecord;
 
 /// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,20 +84,12 @@ impl Tuner<'_> {
         }
     }
 
-    /// Returns the time that earlier invocations spent on this search, or zero if it is not being resumed.
-    pub(super) fn spent_before(&self) -> anyhow::Result<Duration> {
-        if !self.resumes() {
-            return Ok(Duration::ZERO);
-        }
-        let mut records = Vec::new();
-        for folder in [vec![self.options.directory.clone()], check_folders(&self.options.directory)].concat()
-        {
-            if folder.join(CSV_FILE).exists() {
-                records.extend(csv_file::read_to_extend(&folder.join(CSV_FILE))?.records);
-            }
-        }
-        records.retain(|record| self.spec.has_scenario_of(&record.run));
-        Ok(busy_time(records.iter().filter(|record| !self.reused.contains(&record.run.identity()))))
+    /// Returns the time that earlier commands have spent on this search.
+    pub(super) fn spent_before(&self) -> Duration {
+        let fresh = self.attempts.checks.iter().flat_map(|check| &check.runs);
+        busy_time(self.attempts.grid().iter().chain(fresh).filter(|record| {
+            self.spec.has_scenario_of(&record.run) && !self.reused.contains(&record.run.identity())
+        }))
     }
 }
 

@@ -3,35 +3,24 @@
 //! A resumed search usually repeats its steps and ends as before. It need not if the release, the budget or the listed
 //! values have changed.
 
-use std::path::PathBuf;
+use std::path::Path;
 
-use super::check::{assess, named_as_searched};
+use super::check::{assess, stored_checks};
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::Assessed;
 use crate::analysis::passing::NextRun;
-use crate::campaign::sweep::folder;
+use crate::analysis::runs::Check;
 use crate::record::RunRecord;
 use crate::spec::SweepSpec;
 
-/// The stored check that has confirmed a configuration.
-pub(super) struct ConfirmedBefore {
-    sweep: SweepSpec,
-    /// Not empty.
-    runs: Vec<RunRecord>,
-}
-
 impl Tuner<'_> {
-    /// Remembers the last of the confirming `checks` whose configuration this search could recommend.
-    pub(super) fn recall(&mut self, checks: &[PathBuf]) -> anyhow::Result<()> {
-        for check in checks {
-            let Some(mut sweep) = folder::spec_in(check)? else { continue };
-            let runs = folder::records_in(check)?;
-            if runs.first().is_some_and(|first| self.could_recommend(first)) {
-                sweep.limits = vec![self.spec.limits];
-                self.confirmed_before = Some(ConfirmedBefore { sweep, runs });
-            }
-        }
-        Ok(())
+    /// Finds the last stored check that has confirmed a configuration which this search could recommend.
+    pub(super) fn recall(&self) -> Option<Check> {
+        let stored = stored_checks(&self.options.directory, &[], self.spec.limits);
+        let confirmed = stored.iter().filter(|stored| stored.is_confirmed).filter_map(|stored| {
+            self.attempts.checks.iter().find(|check| check.folder == Path::new(&stored.folder))
+        });
+        confirmed.rev().find(|check| check.runs.first().is_some_and(|run| self.could_recommend(run))).cloned()
     }
 
     fn could_recommend(&self, checked: &RunRecord) -> bool {
@@ -58,13 +47,14 @@ impl Tuner<'_> {
 
     /// Returns what was confirmed before, unless a run of this search contradicts it.
     pub(super) fn still_confirmed(&self) -> Option<Recommendation> {
-        let ConfirmedBefore { sweep, runs } = self.confirmed_before.as_ref()?;
+        let Check { spec, runs, .. } = self.confirmed_before.as_ref()?;
         let searched = self.confirmed_index().map_or(&[][..], |index| &self.race.candidates[index].records);
         let results: Vec<&RunRecord> = runs.iter().chain(searched).filter(|run| run.is_result()).collect();
         let judgement = self.race.judge.judge(&self.spec.limits, &results, NextRun::Within);
-        let assessed = named_as_searched(assess(runs, self.spec.limits)?, self.race.records(), &runs[0]);
+        let assessed = assess(runs, self.race.records(), self.spec.limits)?;
         let configuration = Assessed { verdict: judgement.verdict(), ..assessed };
-        judgement.is_within_limits().then(|| Recommendation { configuration, sweep: sweep.clone() })
+        let sweep = SweepSpec { limits: vec![self.spec.limits], ..spec.clone() };
+        judgement.is_within_limits().then_some(Recommendation { configuration, sweep })
     }
 
     fn confirmed_index(&self) -> Option<usize> {

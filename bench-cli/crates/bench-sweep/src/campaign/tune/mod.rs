@@ -14,7 +14,7 @@
 //! | `scenarios` | gives each combination of settings its own search |
 //! | `space` | defines the configurations to choose from |
 //! | `race` | decides what to measure next |
-//! | `rounds` | plans the waves: rounds and checks in turn |
+//! | `rounds` | runs the race and checks its leader in turn |
 //! | `reuse` | starts from the runs of an earlier sweep |
 //! | `progress` | reports the runs so far and the best result |
 //! | `check` | confirms or refutes the leader |
@@ -45,22 +45,21 @@ use bench_test::options::usage::UsageError;
 use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
+pub(super) use self::check::check_folder;
 pub use self::check::{StoredCheck, stored_checks};
-pub(super) use self::check::{check_folder, check_folders};
-use self::confirmed::ConfirmedBefore;
 #[doc(hidden)]
 pub use self::edge::Edge;
-use self::progress::Measured;
+use self::progress::Relay;
 use self::race::{Cost, Race};
-use self::rounds::Stage;
 #[doc(hidden)]
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::answer::batches;
 use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult, folder, ledger};
 use crate::analysis::advice::{Assessed, PROOF};
-use crate::analysis::plan::Wave;
+use crate::analysis::passing::Judge;
 use crate::analysis::plan::check::FRESH_RUNS;
+use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::analysis::{Metric, SweepRuns};
 use crate::engine::{Backend, Engine};
@@ -236,37 +235,28 @@ fn search(
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<TuneResult> {
-    let mut search = Tuner::new(spec, whole, options)?;
-    let mut attempts = SweepRuns::default();
+    let mut search = Tuner::new(spec, whole, options, observer)?;
     if search.resumes() {
-        search.recall(&check::confirmed_folders(&options.directory, spec.limits))?;
-        attempts = SweepRuns::read_so_far(&options.directory)?;
+        search.take_attempts(SweepRuns::read_so_far(&options.directory)?);
+        search.confirmed_before = search.recall();
     }
     if let Some(given) = given {
-        search.reuse(given, &mut attempts, observer)?;
+        search.reuse(given)?;
     }
     if let Some(Budget::Time(time)) = spec.budget {
-        search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
+        search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()));
     }
-    while let Some(wave) = search.plan(&attempts, observer)? {
-        let mut observer = Measured { observer, each: search.expected_duration() };
-        if search.execute(&wave, &mut attempts, &mut observer)? {
-            search.ending = Ending::Interrupted;
-            break;
-        }
-        // Only the first round needs the preflight checks.
-        search.options.preflight = false;
-    }
-    let stopped = search.ending == Ending::Interrupted;
-    attempts.gaps.search = stopped.then_some(Searcher::Tune);
-    ledger::write(&options.directory, &attempts)?;
-    let records = attempts.grid().to_vec();
+    let ending = search.race_and_check()?;
+    let stopped = ending == Ending::Interrupted;
+    search.attempts.gaps.search = stopped.then_some(Searcher::Tune);
+    ledger::write(&options.directory, &search.attempts)?;
+    let records = search.attempts.grid().to_vec();
     Ok(TuneResult {
         recommended: search.confirmed.take().or_else(|| search.still_confirmed()),
-        ending: search.ending,
+        ending,
         tried: search.race.candidates.len(),
-        checks: search.checks.iter().map(Vec::len).sum(),
-        searched: SweepResult { planned: records.len(), spec: search.tried(&attempts), records, stopped },
+        checks: search.race.checked,
+        searched: SweepResult { planned: records.len(), spec: search.tried(), records, stopped },
     })
 }
 
@@ -286,21 +276,26 @@ struct Tuner<'a> {
     options: Options,
     outlook: Outlook,
     race: Race,
-    stage: Stage,
-    /// Why the last round has ended.
-    ending: Ending,
+    /// What the folder holds.
+    attempts: SweepRuns,
+    observer: &'a mut dyn Observer,
     confirmed: Option<Recommendation>,
     /// The identities of the runs that come from an earlier sweep.
     reused: HashSet<RunSpec>,
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
-    confirmed_before: Option<ConfirmedBefore>,
+    confirmed_before: Option<Check>,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
 
 impl<'a> Tuner<'a> {
-    fn new(spec: &'a TuneSpec, whole: &'a Grid, options: &Options) -> anyhow::Result<Tuner<'a>> {
+    fn new(
+        spec: &'a TuneSpec,
+        whole: &'a Grid,
+        options: &Options,
+        observer: &'a mut dyn Observer,
+    ) -> anyhow::Result<Tuner<'a>> {
         // Validate first, so that a problem that would prevent the final check is reported before the search.
         let outlook = spec.outlook(options)?;
         let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
@@ -311,8 +306,8 @@ impl<'a> Tuner<'a> {
             options: options.clone(),
             outlook,
             race: Race::new(spec.space(options), spec.limits, spec.minimize, cost),
-            stage: Stage::Racing { is_first: true },
-            ending: Ending::Settled,
+            attempts: SweepRuns::default(),
+            observer,
             confirmed: None,
             reused: HashSet::new(),
             checks: Vec::new(),
@@ -321,32 +316,41 @@ impl<'a> Tuner<'a> {
         })
     }
 
-    /// Executes `wave`, and reads the folder into `attempts`. The first wave replaces an earlier search, if the user has
-    /// asked for that. Returns whether the user has stopped the search.
-    fn execute(
-        &mut self,
-        wave: &Wave,
-        attempts: &mut SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<bool> {
+    /// Executes `batch`, whose runs are expected to take the time `each`. The first batch replaces an earlier search, if
+    /// the user has asked for that. Returns whether the user has stopped the search.
+    fn execute(&mut self, batch: Batch, each: Option<Duration>) -> anyhow::Result<bool> {
         let directory = self.options.directory.clone();
-        let earlier = if self.resumes() { Vec::new() } else { check_folders(&directory) };
+        let earlier = if self.resumes() { Vec::new() } else { folder::check_folders(&directory) };
         if !self.resumes() {
             folder::ensure_owned_by_sweep(&directory, &earlier)?;
         }
-        let ended = batches::execute_batches(wave, &self.options, observer)?.sweep;
+        let purpose = batch.purpose;
+        let mut relay = Relay { observer: self.observer, each, has_runs: !batch.runs.is_empty() };
+        let ended = batches::execute_batches(&Wave::new("", batch), &self.options, &mut relay)?.sweep;
         if ended.stopped && ended.records.is_empty() && !self.resumes() {
             return Ok(true);
         }
         self.options.existing = Existing::Resume;
+        self.options.preflight = false;
         for check in earlier {
             fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
         }
-        *attempts = match wave.batches[0].purpose {
-            Purpose::Check => SweepRuns::read_folder(&directory, attempts.spec.as_ref(), attempts.grid()),
+        self.take_attempts(match purpose {
+            Purpose::Check => {
+                SweepRuns::read_folder(&directory, self.attempts.spec.as_ref(), self.attempts.grid())
+            }
             _ => SweepRuns::read_folder(&directory, Some(&ended.spec), &ended.records),
-        };
+        });
         Ok(ended.stopped)
+    }
+
+    /// Keeps `attempts`, and tells the race of the failures that it does not meet among its own runs.
+    fn take_attempts(&mut self, attempts: SweepRuns) {
+        let mut failures = attempts.failures();
+        failures
+            .retain(|failure| failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check);
+        self.race.judge = Judge::new(&failures);
+        self.attempts = attempts;
     }
 
     /// Returns whether the records in the folder are kept, as opposed to replaced.

@@ -4,24 +4,29 @@ use std::time::Duration;
 
 use bench_harness::plural::count;
 
-use super::{Budget, Stage, Tuner};
+use super::{Budget, Tuner};
+use crate::analysis::Warning;
 use crate::analysis::advice::describe::describe;
 use crate::campaign::sweep::{Event, Observer, Plan};
 use crate::record::RunRecord;
 
-/// An observer adapter that replaces the estimated duration of a run with the measured one, if available.
-pub(super) struct Measured<'a> {
+/// Passes on the events of a batch.
+pub(super) struct Relay<'a> {
     pub observer: &'a mut dyn Observer,
+    /// The measured duration of a run, which replaces the estimated one.
     pub each: Option<Duration>,
+    /// A batch without runs only opens the folder, and has no progress to show.
+    pub has_runs: bool,
 }
 
-impl Observer for Measured<'_> {
+impl Observer for Relay<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match (event, self.each) {
             (Event::Planned(plan), Some(expected)) => {
                 self.observer.on(Event::Planned(&Plan { expected, ..*plan }))
             }
-            (event, _) => self.observer.on(event),
+            (event, _) if self.has_runs || matches!(event, Event::Warned(_)) => self.observer.on(event),
+            _ => Ok(()),
         }
     }
 }
@@ -38,19 +43,23 @@ fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<D
 impl Tuner<'_> {
     /// Returns the duration to expect of a run, from those of `records` that this search executed. Reused
     /// runs may come from a busier machine.
-    fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+    pub(super) fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
         recent_duration(records.filter(|record| !self.reused.contains(&record.run.identity())))
     }
 
-    /// Returns the duration to expect of a run of the wave that was planned last.
-    pub(super) fn expected_duration(&self) -> Option<Duration> {
-        match &self.stage {
-            Stage::Checking(check) if check.sweep.engine != self.outlook.engine => None,
-            Stage::Checking(check) => self
-                .run_duration(self.race.candidates[check.leader].records.iter())
-                .or_else(|| self.run_duration(self.race.records())),
-            _ => self.run_duration(self.race.records()),
+    /// Returns the duration to expect of a run that checks `leader`, if the race has run on the same engine.
+    pub(super) fn check_duration(&self, leader: usize) -> Option<Duration> {
+        if self.spec.sweep.engine != self.outlook.engine {
+            return None;
         }
+        let of_leader = self.run_duration(self.race.candidates[leader].records.iter());
+        of_leader.or_else(|| self.run_duration(self.race.records()))
+    }
+
+    pub(super) fn warn(&mut self, warnings: impl IntoIterator<Item = Warning>) -> anyhow::Result<()> {
+        warnings
+            .into_iter()
+            .try_for_each(|warning| self.observer.on(Event::Warned(&format!("warning: {warning}"))))
     }
 
     /// Returns the number of runs that the search has executed, including checks.
@@ -60,12 +69,7 @@ impl Tuner<'_> {
 
     /// Reports the number of runs so far and the best result. `pending` is the number of runs that are about
     /// to be executed, not counting the final check, and `best` is the index of a candidate.
-    pub(super) fn report(
-        &self,
-        pending: usize,
-        best: Option<usize>,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<()> {
+    pub(super) fn report(&mut self, pending: usize, best: Option<usize>) -> anyhow::Result<()> {
         if self.race.records().next().is_none() {
             return Ok(());
         }
@@ -80,7 +84,7 @@ impl Tuner<'_> {
             }
             None => "; nothing meets the limits so far".to_owned(),
         };
-        observer.on(Event::Noted(&format!("progress: {done} done{best}")))
+        self.observer.on(Event::Noted(&format!("progress: {done} done{best}")))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Starts a search from the runs of an earlier sweep, by copying them into the search's folder.
 
 use std::collections::HashSet;
+use std::path::Path;
 
 use bench_harness::plural::count;
 
@@ -9,64 +10,43 @@ use super::space::Configuration;
 use crate::analysis::SweepRuns;
 use crate::campaign::merge::relocate_log;
 use crate::campaign::sweep::origin::Origin;
-use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, StoredSweep};
+use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::{Node, RunSpec};
 
-/// An observer that forwards only warnings. It is used for the empty sweep that creates the search's folder,
-/// which has no progress to show.
-struct Opening<'a>(&'a mut dyn Observer);
-
-impl Observer for Opening<'_> {
-    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
-        match event {
-            Event::Warned(_) => self.0.on(event),
-            _ => Ok(()),
-        }
-    }
-}
-
 impl Tuner<'_> {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
     /// same build of the node.
-    pub(super) fn reuse(
-        &mut self,
-        given: &StoredSweep,
-        attempts: &mut SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<()> {
+    pub(super) fn reuse(&mut self, given: &StoredSweep) -> anyhow::Result<()> {
         let name = given.csv.display();
+        let folder = given.csv.with_file_name("");
         let (points, mut records) = self.matching(&given.records)?;
         if records.is_empty() {
             let why = format!("warning: no run of {name} is reused: none has the settings of this search");
-            return observer.on(Event::Warned(&why));
+            return self.observer.on(Event::Warned(&why));
         }
         // Execute an empty sweep, which creates the folder and records the node's build in it.
         let preflight = std::mem::replace(&mut self.options.preflight, false);
-        self.execute(&self.round(Vec::new(), attempts), attempts, &mut Opening(observer))?;
+        self.execute(self.round(Vec::new()), None)?;
         self.options.preflight = preflight;
-        if !self.is_same_build(given, &records)? {
+        if !self.is_same_build(&folder, &records)? {
             let why =
                 format!("warning: no run of {name} is reused: the node may have been built again since");
-            return observer.on(Event::Warned(&why));
+            return self.observer.on(Event::Warned(&why));
         }
         self.race.enter(points)?;
         for record in &mut records {
-            relocate_log(record, &given.csv.with_file_name(""), &self.options.directory);
+            relocate_log(record, &folder, &self.options.directory);
         }
-        let records = self.copy(records, attempts)?;
-        sweep::ledger::inherit(
-            &self.options.directory,
-            &SweepRuns::read(given),
-            &given.csv.with_file_name(""),
-        )?;
-        *attempts = SweepRuns::read_so_far(&self.options.directory)?;
+        let records = self.copy(records)?;
+        sweep::ledger::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
+        self.take_attempts(SweepRuns::read_so_far(&self.options.directory)?);
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();
-        observer.on(Event::Noted(&format!("reusing {} of {name}", count(records.len(), "run"))))?;
+        self.observer.on(Event::Noted(&format!("reusing {} of {name}", count(records.len(), "run"))))?;
         self.race.take(records);
         Ok(())
     }
@@ -92,26 +72,25 @@ impl Tuner<'_> {
         Ok((points, records))
     }
 
-    fn is_same_build(&self, given: &StoredSweep, records: &[RunRecord]) -> anyhow::Result<bool> {
+    fn is_same_build(&self, folder: &Path, records: &[RunRecord]) -> anyhow::Result<bool> {
         if self.spec.sweep.node == Node::Bundled {
             return Ok(records
                 .iter()
                 .all(|record| record.measured.bench_version == env!("CARGO_PKG_VERSION")));
         }
-        let origins =
-            Origin::read(&given.csv.with_file_name(""))?.zip(Origin::read(&self.options.directory)?);
+        let origins = Origin::read(folder)?.zip(Origin::read(&self.options.directory)?);
         let source = self.options.kept_node.source();
         Ok(origins.is_some_and(|(before, now)| {
             before.has_same_node(&now) == Some(true)
-                || source.is_some_and(|source| before.is_of(source, &given.csv.with_file_name("")))
+                || source.is_some_and(|source| before.is_of(source, folder))
         }))
     }
 
     /// Appends to the search's CSV those `records` that it does not contain yet. Returns all of `records` as
     /// they are stored in that CSV.
-    fn copy(&self, mut records: Vec<RunRecord>, attempts: &SweepRuns) -> anyhow::Result<Vec<RunRecord>> {
+    fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
         let directory = &self.options.directory;
-        let parameters = ParameterColumns::of(&self.tried(attempts).outline()?);
+        let parameters = ParameterColumns::of(&self.tried().outline()?);
         let (mut csv, rows) = CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
         let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();
         let there: HashSet<RunSpec> = rows.records.iter().map(|record| record.run.identity()).collect();

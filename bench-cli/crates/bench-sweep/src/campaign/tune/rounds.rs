@@ -1,21 +1,17 @@
-//! Plans the waves of a search: rounds of the race and checks in turn, until a check confirms the leader.
-//!
-//! The race is kept between waves. Replaying it from the attempts each time, as the planner of a sweep does, would take
-//! longer than thousands of runs in process.
+//! Runs the race and checks its leader in turn, until a check confirms one.
 
 use std::path::PathBuf;
 
 use bench_harness::plural::count;
 
-use super::check::{Check, Checked};
+use super::check::Checked;
 use super::race::Next;
 use super::{Ending, Tuner};
-use crate::analysis::passing::Judge;
+use crate::analysis::plan::Batch;
 use crate::analysis::plan::check::MAX_CHECKS;
-use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
-use crate::analysis::{Series, SweepRuns, Warning};
-use crate::campaign::sweep::{Event, Observer};
+use crate::analysis::{Series, Warning};
+use crate::campaign::sweep::Event;
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -23,143 +19,58 @@ use crate::spec::{RunSpec, SweepSpec};
 /// reserved.
 const RESERVED_CHECKS: usize = 2;
 
-/// What a search is waiting for.
-pub(super) enum Stage {
-    /// The first round is a coarse grid over the search space.
-    Racing {
-        is_first: bool,
-    },
-    Measuring {
-        runs: Vec<RunSpec>,
-        is_first: bool,
-    },
-    Checking(Box<Check>),
-    Ended,
-}
-
 impl Tuner<'_> {
-    /// Takes the results of the last wave from `attempts`, and returns the next. Returns `None` at the end.
-    pub(super) fn plan(
-        &mut self,
-        attempts: &SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<Option<Wave>> {
-        self.take_failures(attempts);
+    pub(super) fn race_and_check(&mut self) -> anyhow::Result<Ending> {
+        let mut coarse_grid = Some(Next::Try(self.race.space.coarse(self.outlook.most)));
         loop {
-            self.stage = match std::mem::replace(&mut self.stage, Stage::Ended) {
-                Stage::Racing { is_first } => self.next_round(is_first, attempts, observer)?,
-                Stage::Measuring { runs, is_first } => {
-                    self.take_round(&runs, is_first, attempts, observer)?;
-                    continue;
-                }
-                Stage::Checking(check) => self.after_check(*check, attempts, observer)?,
-                Stage::Ended => return Ok(None),
+            let ending = self.run_rounds(coarse_grid.take())?;
+            let leader = match ending {
+                Ending::Settled => self.race.leader(),
+                // A small budget may end the race before any candidate has a verdict. The check then gives one.
+                Ending::Budget => self.race.best_so_far(),
+                Ending::Interrupted => None,
             };
-            match &self.stage {
-                Stage::Measuring { runs, .. } => return Ok(Some(self.round(runs.clone(), attempts))),
-                Stage::Checking(check) => return check.wave().map(Some),
-                Stage::Racing { .. } | Stage::Ended => {}
+            let Some(leader) = leader.filter(|leader| self.is_worth_a_check(*leader)) else {
+                return Ok(ending);
+            };
+            if self.checks.len() >= MAX_CHECKS {
+                return Ok(ending);
+            }
+            match self.check(leader)? {
+                Checked::Confirmed => return Ok(ending),
+                Checked::Refuted => self.after_refutation(leader),
+                Checked::Unfinished(reason) => return Ok(reason),
             }
         }
     }
 
-    /// Tells the race of the failures that it does not meet among its own runs.
-    fn take_failures(&mut self, attempts: &SweepRuns) {
-        let mut failures = attempts.failures();
-        failures
-            .retain(|failure| failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check);
-        self.race.judge = Judge::new(&failures);
-    }
-
-    fn next_round(
-        &mut self,
-        is_first: bool,
-        attempts: &SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<Stage> {
-        let left = self.unspent(RESERVED_CHECKS);
-        let next = if is_first {
-            Next::Try(self.race.space.coarse(self.outlook.most))
-        } else {
-            self.race.next(left)
-        };
-        let (mut runs, purpose) = self.runs_of(next)?;
-        match (runs.is_empty(), is_first) {
-            // Runs reused from an earlier sweep already cover the first round.
-            (true, true) => return Ok(Stage::Racing { is_first: false }),
-            (true, false) => return self.after_race(Ending::Settled, attempts, observer),
-            (false, _) if left == 0 => return self.after_race(Ending::Budget, attempts, observer),
-            (false, _) => runs.truncate(left),
-        }
-        self.report(runs.len(), self.race.best_so_far(), observer)?;
-        observer.on(Event::Noted(&purpose))?;
-        Ok(Stage::Measuring { runs, is_first })
-    }
-
-    fn take_round(
-        &mut self,
-        runs: &[RunSpec],
-        is_first: bool,
-        attempts: &SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<()> {
-        let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
-        self.race
-            .take(attempts.grid().iter().filter(|record| wanted.contains(&record.run.identity())).cloned());
-        self.stage = Stage::Racing { is_first: false };
-        if is_first {
-            // Warn now, while the user can still avoid wasting the rest of the search.
-            let records: Vec<RunRecord> = self.race.records().cloned().collect();
-            for warning in Warning::unread_timeouts(&Series::group(&records)) {
-                observer.on(Event::Warned(&format!("warning: {warning}")))?;
+    /// Runs the `first` round, if there is one, and then those that the race asks for.
+    fn run_rounds(&mut self, mut first: Option<Next>) -> anyhow::Result<Ending> {
+        loop {
+            let left = self.unspent(RESERVED_CHECKS);
+            let is_first = first.is_some();
+            let (mut runs, purpose) = self.runs_of(first.take().unwrap_or_else(|| self.race.next(left)))?;
+            match (runs.is_empty(), is_first) {
+                // Runs reused from an earlier sweep already cover the first round.
+                (true, true) => continue,
+                (true, false) => return Ok(Ending::Settled),
+                (false, _) if left == 0 => return Ok(Ending::Budget),
+                (false, _) => runs.truncate(left),
+            }
+            self.report(runs.len(), self.race.best_so_far())?;
+            self.observer.on(Event::Noted(&purpose))?;
+            let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
+            if self.execute(self.round(runs), self.run_duration(self.race.records()))? {
+                return Ok(Ending::Interrupted);
+            }
+            let rows = self.attempts.grid().iter();
+            self.race.take(rows.filter(|row| wanted.contains(&row.run.identity())).cloned());
+            if is_first {
+                // Warn now, while the user can still avoid wasting the rest of the search.
+                let records: Vec<RunRecord> = self.race.records().cloned().collect();
+                self.warn(Warning::unread_timeouts(&Series::group(&records)))?;
             }
         }
-        Ok(())
-    }
-
-    /// Begins a check of the leader, if there is one, and the budget allows it.
-    fn after_race(
-        &mut self,
-        ending: Ending,
-        attempts: &SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<Stage> {
-        self.ending = ending;
-        // A small budget may end the race before any candidate has a verdict. The check then gives one.
-        let leader = if ending == Ending::Budget { self.race.best_so_far() } else { self.race.leader() };
-        let Some(leader) =
-            leader.filter(|leader| self.checks.len() < MAX_CHECKS && self.is_worth_a_check(*leader))
-        else {
-            return Ok(Stage::Ended);
-        };
-        if self.unspent(0) == 0 {
-            self.ending = Ending::Budget;
-            return Ok(Stage::Ended);
-        }
-        Ok(Stage::Checking(Box::new(self.begin_check(leader, attempts, observer)?)))
-    }
-
-    fn after_check(
-        &mut self,
-        mut check: Check,
-        attempts: &SweepRuns,
-        observer: &mut dyn Observer,
-    ) -> anyhow::Result<Stage> {
-        Ok(match self.examine(&mut check, attempts, observer)? {
-            Checked::NeedsMoreRuns => Stage::Checking(Box::new(check)),
-            Checked::Confirmed(recommendation) => {
-                self.confirmed = Some(*recommendation);
-                Stage::Ended
-            }
-            Checked::Refuted => {
-                self.after_refutation(check.leader);
-                Stage::Racing { is_first: false }
-            }
-            Checked::Unfinished => {
-                self.ending = Ending::Budget;
-                Stage::Ended
-            }
-        })
     }
 
     /// Converts the next round into a list of runs, and registers any new candidates. Also returns a
@@ -188,14 +99,13 @@ impl Tuner<'_> {
         Ok((runs, purpose))
     }
 
-    /// Returns the wave that adds `runs` to the search's own folder.
-    pub(super) fn round(&self, runs: Vec<RunSpec>, attempts: &SweepRuns) -> Wave {
-        let batch = Batch::new(Design::OWN, Purpose::Search, self.tried(attempts), runs);
-        Wave::new("", Batch { folder: PathBuf::new(), ..batch })
+    /// Returns the batch that adds `runs` to the search's own folder.
+    pub(super) fn round(&self, runs: Vec<RunSpec>) -> Batch {
+        Batch { folder: PathBuf::new(), ..Batch::new(Design::OWN, Purpose::Search, self.tried(), runs) }
     }
 
     /// Returns a spec with every value that was given or tried, including those from before a resume.
-    pub(super) fn tried(&self, attempts: &SweepRuns) -> SweepSpec {
+    pub(super) fn tried(&self) -> SweepSpec {
         let points = self.race.candidates.iter().map(|candidate| &candidate.point);
         let mut tried = self.race.space.sweep_of(points, 1);
         if self.race.candidates.is_empty() {
@@ -209,7 +119,7 @@ impl Tuner<'_> {
             }
         }
         tried.grid.include(self.whole);
-        if let Some(stored) = &attempts.spec {
+        if let Some(stored) = &self.attempts.spec {
             tried.grid.include(&stored.grid);
         }
         tried

@@ -195,14 +195,8 @@ impl Space {
 
     /// Returns whether the search could arrive at the configuration of `run`.
     pub(super) fn has_configuration_of(&self, run: &RunSpec) -> bool {
-        let mut point = Vec::new();
-        for axis in &self.axes {
-            let Some(value) = axis.parameter.of(run) else { return false };
-            let listed = axis.values.iter().find(|choice| choice.value == value).cloned();
-            point.push(listed.unwrap_or_else(|| value.into()));
-        }
-        (self.contains(&point) || self.is_own(run))
-            && self.run(&point, 1).is_ok_and(|possible| possible.configuration() == run.configuration())
+        let possible = self.point_of(run).and_then(|point| self.run(&point, 1).ok());
+        possible.is_some_and(|possible| possible.configuration() == run.configuration())
     }
 
     /// Interpolates between two configurations that differ only along `axis`. `fraction` says how far to move

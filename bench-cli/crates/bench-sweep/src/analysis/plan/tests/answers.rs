@@ -1,8 +1,11 @@
 //! How good the planner's answers are, over many seeds.
 
+use bench_test::runner::budget::Tally;
+
 use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use super::rows::{Measure, Sweep};
 use crate::analysis::plan::wave::at_timeouts;
+use crate::record::Distribution;
 use crate::spec::RunSpec;
 
 /// Returns the final answer, and the number of runs beside the listed ones.
@@ -116,4 +119,16 @@ fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
         .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
     let checked: Vec<u64> = sweep.attempts.checks.iter().map(|check| check.timeout_ms()).collect();
     assert!(!checked.is_empty() && checked.is_sorted(), "{checked:?}");
+}
+
+#[test]
+fn the_timeout_of_the_source_is_not_checked_after_a_longer_one_has_too_many_messages() {
+    let sweep = Sweep::with_timer(100, 1).finished(&|run| {
+        // Most messages are retries in the recovery, so a longer run seems to need fewer for each operation.
+        let tally = Tally { messages: 1000, messages_before_recovery: 100, ..Tally::default() };
+        measure(run, |ms| (20.0 + 3000.0 / ms, 3.0 * ms), 0.003)
+            .with(|record| Distribution::set_tally(&mut record.measured.distribution, Some(tally)))
+    });
+    let checked: Vec<u64> = sweep.attempts.checks.iter().map(|check| check.timeout_ms()).collect();
+    assert!(!checked.is_empty() && !checked.contains(&100), "{checked:?} {:?}", sweep.waves);
 }
