@@ -21,7 +21,8 @@
 //! |---|---|
 //! | `simtime` | runs an unmodified program under a simulated clock; the only unsafe code |
 //! | [`bench_harness`] | a run as Maelstrom conducts it: network, clients, nemesis, checkers; no I/O, no clock |
-//! | [`bench_test`] | one node, tested: processes, the event loop, stored runs, explanations, the search |
+//! | `bench_runner` | one run of a node: processes, the event loop, stored runs, judgements, explanations |
+//! | [`bench_test`] | one node, tested: challenges, the search, builds from source; re-exports `bench_runner` |
 //! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
 //! | [`bench_sweep`] | many runs, measured: specs, backends, records, statistics, tuning, shards |
 //! | [`bench_report`] | plots and reports of sweeps |

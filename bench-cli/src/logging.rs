@@ -10,8 +10,9 @@ use env_logger::{Builder, Env, Logger, Target};
 use log::{Log, Metadata, Record};
 
 /// Module prefixes, and the log targets that users' filters name for them. The first match applies.
-const TARGETS: [(&str, &str); 4] = [
-    ("bench_test::process", "bench_cli::supervise"),
+const TARGETS: [(&str, &str); 5] = [
+    ("bench_runner::process", "bench_cli::supervise"),
+    ("bench_runner", "bench_cli"),
     ("bench_test", "bench_cli"),
     ("bench_sweep", "bench_cli"),
     ("bench_report", "bench_cli"),

@@ -15,64 +15,32 @@
 //!
 //! # Modules
 //!
-//! A module imports only from the layers listed before its own.
+//! One run is the job of [`bench_runner`], whose modules are re-exported here. Each of the others imports only from those
+//! before it:
 //!
-//! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
-//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`,
-//!    [`stack_trace`] and `error_line` (the error in a node's stderr)
-//! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
-//! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
-//! 4. [`error`] (why a run has no result)
-//! 5. [`process`] (starts, traces and kills nodes), [`store`] (the folder of a run, written and read)
-//! 6. [`explain`] (turns anomalies and logs into text)
-//! 7. [`judge`] (the findings of a run, and which commands they fail), [`page`] (`run.html`)
-//! 8. [`runner`] (the event loop of one run)
-//! 9. [`challenge`] (settings and limits of Gossip Glomers)
-//! 10. [`suite`] (the test loop, and the report of each run)
-//! 11. [`search`] (draws runs until one fails, then shrinks it), `source` (builds a node with other constants)
-//! 12. [`flags`] (the command lines of `test` and `soak`)
+//! 1. [`challenge`] (settings and limits of Gossip Glomers)
+//! 2. [`suite`] (the test loop, and the report of each run)
+//! 3. [`search`] (draws runs until one fails, then shrinks it), `source` (builds a node with other constants)
+//! 4. [`flags`] (the command lines of `test` and `soak`)
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
-#[doc(hidden)]
-pub mod causes;
 pub mod challenge;
 mod compat;
-pub mod config;
-pub mod error;
-mod error_line;
-pub mod explain;
 pub mod flags;
-pub mod judge;
 mod library;
-#[doc(hidden)]
-pub mod listing;
-pub mod options;
-pub mod output;
-pub mod output_tail;
-pub mod page;
-pub mod parallel;
-pub mod process;
-pub mod program;
-#[cfg(test)]
-#[path = "../../../../node/tests/it/props.rs"]
-mod props;
-mod quote;
-#[doc(hidden)]
-pub mod routes;
-pub mod runner;
 pub mod search;
-pub mod signals;
 #[doc(hidden)]
 pub mod source;
-pub mod spacing;
-pub mod stack_trace;
-pub mod store;
 pub mod suite;
-pub mod system;
-pub mod text;
-pub mod wire;
 
+pub use bench_runner::{
+    as_text, config, errln, error, explain, judge, options, out, outln, output, output_tail, page, parallel,
+    process, runner, signals, spacing, stack_trace, store, system, text, wire,
+};
+#[doc(hidden)]
+pub use bench_runner::{causes, listing, routes};
 #[doc(hidden)]
 pub use compat::plan;
+pub use compat::program;
 pub use library::{NodeFailure, search_node, test_node};

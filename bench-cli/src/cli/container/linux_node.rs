@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use bench_test::options::shell;
 use bench_test::program::executable;
-use bench_test::program::rebuild::{Rebuild, relative};
 use bench_test::source::linux::Needs;
+use bench_test::source::rebuild::{Rebuild, relative};
 
 /// The interpreters in the image, all in `/usr/bin`. Keep this in step with `dist/Containerfile`.
 const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use bench_test::options::shell;
 use bench_test::options::usage::node_flags;
 use bench_test::process::orphans;
-use bench_test::program::rebuild::Rebuild;
 use bench_test::program::{is_executable, on_path};
 use bench_test::source::Recipe;
 use bench_test::source::linux::Needs;
+use bench_test::source::rebuild::Rebuild;
 use bench_test::system::IS_LINUX;
 
 use self::linux_node::{Build, LinuxNode};

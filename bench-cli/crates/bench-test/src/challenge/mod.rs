@@ -233,13 +233,7 @@ impl Stage {
 /// Returns the default settings of `maelstrom test`. Only the workload differs: Maelstrom's default is
 /// `lin-kv`.
 pub fn maelstrom_defaults() -> Settings {
-    Settings {
-        node_count: 5,
-        rate: 5.0,
-        time_limit: Duration::from_secs(60),
-        latency: Latency { mean: Duration::ZERO, ..Settings::default().latency },
-        ..Settings::default()
-    }
+    crate::options::maelstrom::default_settings()
 }
 
 /// Returns the error for a command line with neither a challenge nor a workload.

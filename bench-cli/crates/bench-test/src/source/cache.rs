@@ -7,12 +7,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
+use bench_runner::copies::location;
 
 use super::tree::stem;
 use crate::listing;
 
-/// The name of a copy in the cache. Below it, each file has its whole path, so that `../lib` stays valid.
-pub(super) const COPY: &str = ".tree";
 /// Only Cargo's compiled dependencies outlive a command. They stay this long unused, and take this much in all.
 const MAX_AGE: Duration = Duration::from_secs(7 * 24 * 3600);
 const MAX_BYTES: u64 = 4 << 30;
@@ -127,23 +126,4 @@ pub(super) fn lock(folder: &Path) -> anyhow::Result<fs::File> {
 /// Returns where the absolute `path` is within the copy `tree`.
 pub(super) fn within(tree: &Path, path: &Path) -> PathBuf {
     tree.join(path.strip_prefix("/").unwrap_or(path))
-}
-
-/// Replaces each path into a copy with the user's own.
-pub(crate) fn with_own_paths(text: &str) -> String {
-    let (mut own, marker) = (text.to_owned(), format!("/{COPY}/"));
-    let Some(cache) = text.contains(&marker).then(|| location()?.canonicalize().ok()).flatten() else {
-        return own;
-    };
-    while let Some((start, end)) =
-        own.find(&marker).and_then(|end| Some((own[..end].rfind(cache.to_str()?)?, end)))
-    {
-        own.replace_range(start..end + marker.len(), "/");
-    }
-    own
-}
-
-fn location() -> Option<PathBuf> {
-    let named = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    Some(named.or_else(|| Some(std::env::home_dir()?.join(".cache")))?.join("bench-cli"))
 }

@@ -17,6 +17,7 @@ pub mod linux;
 mod other_files;
 mod project;
 mod provenance;
+pub mod rebuild;
 mod references;
 mod rest;
 mod snapshot;

@@ -119,7 +119,7 @@ fn logged_errors(result: &TestResult) -> String {
             let line = line.to_lowercase();
             !line.contains('{') && ERROR_WORDS.iter().any(|word| line.contains(word))
         };
-        let line = crate::quote::quote(String::from_utf8_lossy(&log).lines().rfind(is_error)?);
+        let line = bench_runner::quote::quote(String::from_utf8_lossy(&log).lines().rfind(is_error)?);
         Some(format!("{node} wrote to STDERR: {line}"))
     };
     nodes.iter().filter_map(last_error).collect::<Vec<_>>().join("\n")

@@ -289,7 +289,8 @@ impl Toolchain for Cargo {
         let (Project { folder, name, snapshot, .. }, Cargo { manifest, kind, workspace, .. }) =
             (build.project, self);
         let own = build.cache.join(cache::digest([b"cargo", workspace.as_os_str().as_encoded_bytes()]));
-        let (_lock, copy, target) = (cache::lock(&own)?, own.join(cache::COPY), own.join("target"));
+        let (_lock, copy, target) =
+            (cache::lock(&own)?, own.join(bench_runner::copies::COPY), own.join("target"));
         snapshot.prune(&copy, Path::new("/"), &|file| file.ends_with("Cargo.lock"))?;
         snapshot.write(&copy, &build.edited, Times::OfCopy)?;
         let profile = if build.profile == Profile::Release { "release" } else { "dev" };

@@ -21,10 +21,10 @@ pub(super) use self::cargo::Cargo;
 pub(super) use self::command::UserCommand;
 pub(super) use self::go::Go;
 pub(super) use self::script::Script;
+use super::Profile;
 use super::copy::Edited;
 use super::linux::Needs;
 use super::project::Project;
-use super::{Profile, cache};
 use crate::options::shell;
 use crate::process::orphans;
 use crate::signals;
@@ -81,7 +81,7 @@ pub(super) struct Build<'a> {
 
 impl Build<'_> {
     fn copy(&self) -> PathBuf {
-        self.program.with_file_name(cache::COPY)
+        self.program.with_file_name(bench_runner::copies::COPY)
     }
 
     fn checksum(&self) -> anyhow::Result<Option<u32>> {

@@ -1,0 +1,139 @@
+//! Why a run of `broadcast` loses values or misses a limit, counted from its messages.
+//!
+//! `test`, `check` and `sweep` all take their cause from here. `table` has a row for each habit of a node, and `exchange`
+//! pairs the requests with their replies and their earlier copies.
+
+mod exchange;
+mod gap;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+
+use bench_harness::checker::counterexample::Counterexample;
+use bench_harness::history::History;
+use serde::{Deserialize, Serialize};
+
+use self::exchange::Exchanges;
+use self::gap::Gap;
+use self::table::{Run, TABLE};
+use crate::routes::{self, Routes};
+use crate::store::journal::Journal;
+
+/// The file in a run's directory that holds its [`Causes`], if it has any.
+#[doc(hidden)]
+pub const CAUSES_FILE: &str = "causes.json";
+
+/// Something that the nodes do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Habit {
+    ClientWaits,
+    SendsNothing,
+    SendsOneWay,
+    WaitsForReplies,
+    OmitsValue,
+    ForwardsKnown,
+    NeverAnswers,
+    RepeatsEarly,
+    RepeatsBehindBatcher,
+    SendsOneByOne,
+    SendsToItself,
+}
+
+/// A habit that the messages of a run prove.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Explanation {
+    pub habit: Habit,
+    /// The share of the messages that would go with the habit. It is 0 for a habit that costs none.
+    pub percent: u8,
+    /// Whole sentences, with the figure and the change that removes the habit.
+    pub text: String,
+}
+
+/// All explanations of one run, in the order of the table.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Causes(pub Vec<Explanation>);
+
+/// What is wrong with a run.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Miss {
+    pub has_failed: bool,
+    /// Its msgs/op as a multiple of their limit, or 0 without one.
+    pub load_of_messages: f64,
+    pub is_too_slow: bool,
+}
+
+impl Habit {
+    /// Returns whether the habit is a mistake under any limit, and not a design that costs something.
+    pub fn is_bug(self) -> bool {
+        matches!(self, Habit::ForwardsKnown | Habit::NeverAnswers | Habit::RepeatsEarly)
+    }
+
+    /// Returns whether the timeline of a lost value says the same.
+    pub fn is_in_timeline(self) -> bool {
+        matches!(self, Habit::SendsNothing | Habit::OmitsValue)
+    }
+
+    fn explains_failure(self) -> bool {
+        self.is_in_timeline()
+            || matches!(self, Habit::ClientWaits | Habit::SendsOneWay | Habit::WaitsForReplies)
+    }
+}
+
+impl Causes {
+    /// Examines a run. It has `routes` if it is valid, and else `anomalies`.
+    pub fn find(
+        history: &History,
+        journal: &Journal,
+        routes: Option<&Routes>,
+        anomalies: &[Counterexample],
+    ) -> Causes {
+        if !routes::exist_in(history) {
+            return Causes::default();
+        }
+        let loss = anomalies.iter().find(|anomaly| !anomaly.lacking.is_empty() && journal.is_complete());
+        let gap = Gap::find(history).filter(|_| journal.is_complete());
+        let run = Run { history, journal, exchanges: Exchanges::new(journal), routes, loss, gap };
+        Causes(TABLE.iter().filter_map(|row| row.explain(&run)).collect())
+    }
+
+    /// Reads the causes of the run in `directory`.
+    pub fn read(directory: &Path) -> Causes {
+        let text = crate::text::read(&directory.join(CAUSES_FILE)).unwrap_or_default();
+        serde_json::from_str(&text).unwrap_or_default()
+    }
+
+    pub fn of(&self, habit: Habit) -> Option<&Explanation> {
+        self.0.iter().find(|explanation| explanation.habit == habit)
+    }
+
+    /// Returns the first habit that is a mistake under any limit.
+    pub fn bug(&self) -> Option<&Explanation> {
+        self.0.iter().find(|explanation| explanation.habit.is_bug())
+    }
+
+    /// Returns the habit that deserves a warning even in a run that passes.
+    #[doc(hidden)]
+    pub fn waste(&self) -> Option<&Explanation> {
+        self.0.iter().find(|cause| cause.habit.is_bug() || cause.habit == Habit::RepeatsBehindBatcher)
+    }
+
+    /// Returns the one cause that explains most of `miss`, if any is proven.
+    pub fn lead(&self, miss: Miss) -> Option<&Explanation> {
+        if miss.has_failed {
+            return self.0.iter().find(|explanation| explanation.habit.explains_failure());
+        }
+        let of_latency = self.of(Habit::WaitsForReplies).filter(|_| miss.is_too_slow);
+        of_latency.or_else(|| self.of_messages(miss.load_of_messages))
+    }
+
+    /// Finds the costliest habit, if it is a bug or accounts for half of the messages above the limit.
+    fn of_messages(&self, load: f64) -> Option<&Explanation> {
+        let excess_percent = 100.0 * (1.0 - load.recip());
+        let costly = self.0.iter().filter(|explanation| load >= 1.0 && explanation.percent > 0);
+        let enough = costly.filter(|it| it.habit.is_bug() || f64::from(it.percent) >= excess_percent / 2.0);
+        enough.rev().max_by_key(|explanation| explanation.percent)
+    }
+}

@@ -1,0 +1,62 @@
+//! Executes one run of a node's processes, in simulated or real time, and stores, judges and explains it.
+//!
+//! This crate has what runs for each message, and is compiled with optimisation. `bench-test` decides which runs to make,
+//! and re-exports these modules.
+//!
+//! ```text
+//! TestConfig ─► runner ⇄ harness ─► store ─► judge ─► explain, causes, run.html
+//!                 │
+//!                 └─ node processes, under the real or the simulated clock
+//! ```
+//!
+//! # Modules
+//!
+//! A module imports only from the layers listed before its own.
+//!
+//! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
+//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`, `copies`,
+//!    [`stack_trace`] and `error_line` (the error in a node's stderr)
+//! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
+//! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
+//! 4. [`error`] (why a run has no result)
+//! 5. [`process`] (starts, traces and kills nodes), [`store`] (the folder of a run, written and read)
+//! 6. [`explain`] (turns anomalies and logs into text), `routes` and `causes` (what the messages show)
+//! 7. [`judge`] (the findings of a run, and which commands they fail), [`page`] (`run.html`)
+//! 8. [`runner`] (the event loop of one run)
+
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
+#[doc(hidden)]
+pub mod causes;
+mod compat;
+pub mod config;
+#[doc(hidden)]
+pub mod copies;
+pub mod error;
+mod error_line;
+pub mod explain;
+pub mod judge;
+#[doc(hidden)]
+pub mod listing;
+pub mod options;
+pub mod output;
+pub mod output_tail;
+pub mod page;
+pub mod parallel;
+pub mod process;
+pub mod program;
+#[cfg(test)]
+#[path = "../../../../node/tests/it/props.rs"]
+mod props;
+#[doc(hidden)]
+pub mod quote;
+#[doc(hidden)]
+pub mod routes;
+pub mod runner;
+pub mod signals;
+pub mod spacing;
+pub mod stack_trace;
+pub mod store;
+pub mod system;
+pub mod text;
+pub mod wire;

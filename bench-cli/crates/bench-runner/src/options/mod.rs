@@ -1,0 +1,25 @@
+//! The settings that `bench-cli test` and sweeps share, and the syntax of their values.
+//!
+//! - [`setting_table`] defines each setting of a run once.
+//! - [`value`], [`durations`], [`list`] and [`value_list`] parse values, lists and ranges.
+//! - [`template`] fills the placeholders in a node's arguments.
+//! - [`engine`] and [`node`] select how a run is executed and which program it tests.
+//! - [`usage`] and [`shell`] report usage errors and print commands that can be pasted.
+
+#[doc(hidden)]
+pub mod batcher;
+pub mod durations;
+pub mod engine;
+pub mod list;
+#[doc(hidden)]
+pub mod maelstrom;
+pub mod node;
+pub mod setting_table;
+pub mod shell;
+pub(crate) mod size_limits;
+#[doc(hidden)]
+pub mod start_date;
+pub mod template;
+pub mod usage;
+pub mod value;
+pub mod value_list;

@@ -1,0 +1,160 @@
+//! `run.html`: the verdict of one run, a diagram of its messages over time, and message statistics.
+//!
+//! The page is self-contained. [`data`] encodes the run for three scripts: `axis.js` decodes the data,
+//! `draw.js` draws the visible part of the diagram into the elements of [`view`], and `view.js` handles
+//! input. `load.js` starts them once it has decompressed the data. Everything else, including the statistics of
+//! [`sent`], is static HTML that can be read without JavaScript.
+
+mod data;
+mod sent;
+mod svg;
+mod view;
+
+use bench_harness::address::NodeId;
+use bench_harness::checker::Validity;
+use bench_harness::checker::counterexample::Counterexample;
+use bench_harness::history::History;
+use maud::{DOCTYPE, PreEscaped, html};
+use simtime::StallEvent;
+
+use self::data::Scene;
+pub use self::sent::Traffic;
+use crate::explain;
+use crate::output::html;
+use crate::output::html::prose;
+
+/// The file name of the page in the run's folder.
+pub const FILE: &str = "run.html";
+
+/// Everything that `run.html` shows.
+#[derive(Clone, Copy, Debug)]
+pub struct RunPage<'a> {
+    /// The page title, usually the command that started the run.
+    pub title: &'a str,
+    pub validity: Validity,
+    /// The operations of the clients and the nemesis.
+    pub history: &'a History,
+    /// The counterexamples that the checker found.
+    pub stories: &'a [Counterexample],
+    /// The run's messages, or `None` if only its history is known. With `Some`, the page also links to
+    /// `history.txt` and `node-logs/` in its own folder.
+    pub sent: Option<&'a Traffic<'a>>,
+    /// Problems of the nodes that the checker does not report, as preformatted text.
+    pub problems: &'a str,
+}
+
+/// What the runner knows of a run beyond its history and its messages.
+#[derive(Clone, Copy, Default)]
+#[doc(hidden)]
+pub struct Highlights<'a> {
+    #[doc(hidden)]
+    pub stalls: &'a [(NodeId, StallEvent)],
+    /// The value with the slowest route, on which the page of a run without anomalies opens.
+    #[doc(hidden)]
+    pub slowest: Option<i64>,
+}
+
+impl RunPage<'_> {
+    /// Returns the names and contents of `run.html`, of `explanation.html` and `timeline.html`, which redirect
+    /// to it, and of `messages.svg`.
+    pub fn files(&self) -> [(&'static str, String); 4] {
+        self.all_files(self.verdict(), Highlights::default())
+    }
+
+    /// Returns the files of a run's folder: [`RunPage::files`], without `explanation.html` if the run is
+    /// valid.
+    pub fn stored_files(&self) -> Vec<(&'static str, String)> {
+        self.files_with(self.verdict(), Highlights::default())
+    }
+
+    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict, which knows
+    /// nothing of a challenge's limits.
+    #[doc(hidden)]
+    pub fn files_with(&self, heading: &str, highlights: Highlights<'_>) -> Vec<(&'static str, String)> {
+        let is_stored = |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
+        self.all_files(heading, highlights).into_iter().filter(|(name, _)| is_stored(*name)).collect()
+    }
+
+    fn all_files(&self, heading: &str, highlights: Highlights<'_>) -> [(&'static str, String); 4] {
+        let redirect = html! {
+            (DOCTYPE)
+            meta http-equiv="refresh" content={ "0; url=" (FILE) };
+            a href=(FILE) { (FILE) " shows this run" }
+        };
+        let (redirect, scene) = (redirect.into_string(), self.scene(highlights));
+        [
+            (FILE, self.render(&scene, heading, true)),
+            (explain::EXPLANATION_FILE, redirect.clone()),
+            ("timeline.html", redirect),
+            ("messages.svg", svg::diagram(&scene).into_string()),
+        ]
+    }
+
+    /// Renders `run.html`.
+    pub fn html(&self) -> String {
+        self.render(&self.scene(Highlights::default()), self.verdict(), true)
+    }
+
+    /// Renders the page for a file outside the run's folder. Without anomalies, it opens on the `slowest` value.
+    #[doc(hidden)]
+    pub fn standalone_html(&self, slowest: Option<i64>) -> String {
+        self.render(&self.scene(Highlights { slowest, ..Highlights::default() }), self.verdict(), false)
+    }
+
+    fn scene<'a>(&'a self, highlights: Highlights<'a>) -> Scene<'a> {
+        Scene::new(self.history, self.stories, self.sent.map(|sent| sent.journal), highlights)
+    }
+
+    fn render(&self, scene: &Scene<'_>, heading: &str, is_in_folder: bool) -> String {
+        let RunPage { title, history, stories: counterexamples, sent, problems, .. } = *self;
+        let journal = sent.map(|sent| sent.journal);
+        let body = html! {
+            style { (PreEscaped(include_str!("run.css"))) }
+            header {
+                h1 { (heading) }
+                @if let Some(first) = counterexamples.first() {
+                    @let advice = explain::advice(history, first, journal);
+                    p { (prose(format!("{advice} {}", first.more()).trim())) }
+                }
+                // One span per word keeps the browser from breaking a line after the dashes of a flag.
+                p class="note" { @for word in title.split(' ') { span { (word) } " " } }
+            }
+            main {
+                (view::section())
+                @for (index, counterexample) in counterexamples.iter().enumerate() {
+                    (explain::section(history, counterexample, journal, index > 0))
+                }
+                @if !problems.trim().is_empty() {
+                    pre { (problems.trim()) }
+                }
+                @if let Some(traffic) = sent {
+                    (sent::section(traffic))
+                }
+            }
+            @if is_in_folder && journal.is_some() {
+                footer class="note" {
+                    "Other files of this run: "
+                    (html::file_link("history.txt", "all operations")) ", "
+                    (html::file_link("node-logs/", "the nodes' logs")) "."
+                }
+            }
+        };
+        let scripts = html! {
+            (data::scripts(scene, history, counterexamples, journal))
+            script type="text/plain" id="viewer" {
+                (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("view.js"))))
+            }
+            script { (PreEscaped(include_str!("load.js"))) }
+        };
+        html::document(title, None, body, scripts)
+    }
+
+    fn verdict(&self) -> &str {
+        match (self.stories, self.validity) {
+            ([], Validity::Valid) => "Everything looks good",
+            ([], Validity::Unknown) => "The checker cannot decide whether this run is valid",
+            ([], Validity::Invalid) => "This run is not valid",
+            ([counterexample, ..], _) => &counterexample.headline,
+        }
+    }
+}

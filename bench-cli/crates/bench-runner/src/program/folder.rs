@@ -1,0 +1,161 @@
+//! Temporary folders that a later command removes if their owner is killed.
+//!
+//! The owner holds a lock on the file `NAME.lock` beside the folder, where no node meets it. The file names the host,
+//! since locks on a network file system may not reach other hosts.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, Read as _, Write as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use rustix::fs::statvfs;
+
+/// The start of the name of the nodes' working directory.
+pub(super) const WORKING_PREFIX: &str = "bench-cli-";
+const SCRATCH_PREFIX: &str = "bench-tmp-";
+const LOCK_EXTENSION: &str = "lock";
+const MEMORY: &str = "/dev/shm";
+
+/// A new folder, which is removed when this value is dropped.
+#[derive(Debug)]
+pub struct TemporaryFolder {
+    path: PathBuf,
+    is_kept: bool,
+    _lock: File,
+}
+
+/// Creates a folder for the files of a run, in the temporary directory.
+pub fn temporary_folder() -> io::Result<TemporaryFolder> {
+    TemporaryFolder::new(&std::env::temp_dir(), SCRATCH_PREFIX, std::process::id())
+}
+
+/// Creates a folder for the files of a run, in memory if there is room: nodes that sync their files run 2.5
+/// times as fast there.
+pub fn scratch_folder() -> io::Result<TemporaryFolder> {
+    const MIN_FREE_BYTES: u64 = 1 << 30;
+    let has_room =
+        statvfs(MEMORY).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
+    let in_memory = || TemporaryFolder::new(Path::new(MEMORY), SCRATCH_PREFIX, std::process::id()).ok();
+    has_room.then(in_memory).flatten().map_or_else(temporary_folder, Ok)
+}
+
+impl TemporaryFolder {
+    /// Creates a folder whose name follows from `number`. If that name is taken, uses another of the same length, which
+    /// at least keeps a node's memory addresses.
+    pub(super) fn new(parent: &Path, prefix: &str, mut number: u32) -> io::Result<TemporaryFolder> {
+        static CLEANED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+        let parent = parent.canonicalize()?;
+        let mut cleaned = CLEANED.lock().unwrap_or_else(PoisonError::into_inner);
+        for folder in [parent.clone(), std::env::temp_dir(), MEMORY.into()] {
+            // A search has a new parent below a scratch folder in each run, which must not fill the set.
+            let is_scratch = folder.iter().any(|name| name.to_string_lossy().starts_with(SCRATCH_PREFIX));
+            if !is_scratch && cleaned.insert(folder.clone()) {
+                remove_abandoned(&folder);
+            }
+        }
+        drop(cleaned);
+        loop {
+            match TemporaryFolder::create(parent.join(format!("{prefix}{number:08x}"))) {
+                // A large step avoids the names of the next seeds.
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                    number = number.wrapping_add(0x9E37_79B9);
+                }
+                created => return created,
+            }
+        }
+    }
+
+    fn create(path: PathBuf) -> io::Result<TemporaryFolder> {
+        let lock_path = path.with_extension(LOCK_EXTENSION);
+        let mut lock = File::create_new(&lock_path)?;
+        fs::create_dir(&path).inspect_err(|_| drop(fs::remove_file(&lock_path)))?;
+        // Only the name of the host allows others to remove the folder, so write it last.
+        if lock.try_lock().is_ok() {
+            let _ = lock.write_all(&host());
+        }
+        Ok(TemporaryFolder { path, is_kept: false, _lock: lock })
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Leaves the folder to the user.
+    pub fn keep(mut self) -> PathBuf {
+        self.is_kept = true;
+        self.path.clone()
+    }
+}
+
+impl Drop for TemporaryFolder {
+    fn drop(&mut self) {
+        if !self.is_kept {
+            let _ = fs::remove_dir_all(&self.path);
+        }
+        let _ = fs::remove_file(self.path.with_extension(LOCK_EXTENSION));
+    }
+}
+
+fn host() -> Vec<u8> {
+    [rustix::system::uname().nodename().to_bytes(), b"\n"].concat()
+}
+
+/// Removes this user's folders in `parent` whose owners have died.
+fn remove_abandoned(parent: &Path) {
+    let is_own = |file: &fs::Metadata| file.uid() == rustix::process::geteuid().as_raw();
+    let remove = |lock_path: PathBuf| {
+        let name = lock_path.file_name()?.to_str()?;
+        let is_ours = [WORKING_PREFIX, SCRATCH_PREFIX].iter().any(|prefix| name.starts_with(prefix));
+        lock_path.extension().filter(|extension| is_ours && *extension == LOCK_EXTENSION)?;
+        lock_path.symlink_metadata().ok().filter(|file| file.is_file() && is_own(file))?;
+        let (mut lock, mut owner) =
+            (File::options().read(true).write(true).open(&lock_path).ok()?, Vec::new());
+        lock.read_to_end(&mut owner).ok()?;
+        // Without a link, the lock was that of an earlier folder of the same name.
+        let is_abandoned = owner == host() && lock.try_lock().is_ok() && lock.metadata().ok()?.nlink() > 0;
+        is_abandoned.then(|| {
+            drop(TemporaryFolder { path: lock_path.with_extension(""), is_kept: false, _lock: lock })
+        })
+    };
+    for entry in parent.read_dir().into_iter().flatten().flatten() {
+        remove(entry.path());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn create(parent: &Path, number: u32) -> TemporaryFolder {
+        TemporaryFolder::new(parent, WORKING_PREFIX, number).expect("a folder")
+    }
+
+    #[test]
+    fn a_seed_gets_the_same_name_unless_it_is_taken() {
+        let parent = tempfile::tempdir().expect("a folder");
+        let [first, second] = [7, 7].map(|seed| create(parent.path(), seed));
+        let path = first.path().to_owned();
+        assert!(path != second.path() && path.as_os_str().len() == second.path().as_os_str().len());
+        drop(first);
+        assert_eq!(create(parent.path(), 7).path(), path);
+    }
+
+    #[test]
+    fn only_folders_of_dead_owners_on_this_host_are_removed() {
+        let parent = tempfile::tempdir().expect("a folder");
+        let (live, kept) = (create(parent.path(), 1), create(parent.path(), 2).keep());
+        let left = |name: &str, owner: &[u8]| {
+            let path = parent.path().join(name);
+            fs::create_dir_all(path.join("files")).expect("a folder");
+            fs::write(path.with_extension(LOCK_EXTENSION), owner).expect("a file");
+            path
+        };
+        let (dead, foreign) = (left("bench-tmp-3", &host()), left("other-4", &host()));
+        let remote = left("bench-cli-5", b"another host\n");
+        remove_abandoned(parent.path());
+        assert!(!dead.exists() && !dead.with_extension(LOCK_EXTENSION).exists());
+        assert!([live.path(), &kept, &foreign, &remote].iter().all(|path| path.exists()));
+    }
+}

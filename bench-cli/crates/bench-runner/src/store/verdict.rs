@@ -1,0 +1,98 @@
+//! `verdict.json`: the verdict of a run, as its command gave it. Findings alone do not tell, since flags such as
+//! `--strict` decide which of them fail a run.
+
+use std::path::Path;
+
+use bench_harness::checker::Validity;
+use bench_harness::edn::{self, Value};
+use serde::{Deserialize, Serialize};
+
+use super::recorded;
+use crate::judge::{Answer, Evidence, Findings, Policy, judge};
+use crate::text;
+
+#[doc(hidden)]
+pub const FILE: &str = "verdict.json";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Outcome {
+    Passed,
+    Failed,
+    Undecided,
+}
+
+impl From<&Answer> for Outcome {
+    fn from(answer: &Answer) -> Outcome {
+        match answer {
+            Answer::Pass(_) => Outcome::Passed,
+            Answer::Fail(_) => Outcome::Failed,
+            Answer::Undecided(_) => Outcome::Undecided,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredVerdict {
+    pub outcome: Outcome,
+    pub sentence: String,
+}
+
+impl StoredVerdict {
+    /// Reads the verdict of the run in `folder`. Maelstrom and earlier releases stored none, so their runs are judged
+    /// by their results and findings.
+    pub fn read(folder: &Path) -> StoredVerdict {
+        let stored = text::read(&folder.join(FILE)).ok().and_then(|text| serde_json::from_str(&text).ok());
+        stored.unwrap_or_else(|| StoredVerdict::from_results(folder))
+    }
+
+    fn from_results(folder: &Path) -> StoredVerdict {
+        let (outcome, reason) = match (validity(folder), recorded::crash(folder)) {
+            (None, Some(crash)) => (Outcome::Failed, crash),
+            (None, None) => {
+                (Outcome::Undecided, "it has no results; it is running or was interrupted".to_owned())
+            }
+            (validity, _) => {
+                let findings = Findings::read(folder).unwrap_or_default();
+                let judgement =
+                    judge(&Evidence { findings, validity, ..Evidence::default() }, Policy::CHALLENGE);
+                (judgement.answer().into(), judgement.lead().map(|lead| lead.headline()).unwrap_or_default())
+            }
+        };
+        let sentence = match outcome {
+            Outcome::Passed => "Test passed.".to_owned(),
+            Outcome::Failed => format!("Test failed: {reason}"),
+            Outcome::Undecided => format!("Test is undecided: {reason}"),
+        };
+        StoredVerdict { outcome, sentence }
+    }
+}
+
+fn validity(folder: &Path) -> Option<Validity> {
+    let results = edn::parse(&text::read(&folder.join("results.edn")).ok()?).ok()?;
+    Some(match results.get(":valid?")? {
+        Value::Bool(true) => Validity::Valid,
+        Value::Bool(false) => Validity::Invalid,
+        _ => Validity::Unknown,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_stored_verdict_outweighs_the_results() {
+        let folder = tempfile::tempdir().unwrap();
+        assert_eq!(StoredVerdict::read(folder.path()).outcome, Outcome::Undecided);
+        for (file, text, outcome) in [
+            ("results.edn", "{:valid? false}", Outcome::Failed),
+            ("results.edn", "{:valid? :unknown}", Outcome::Undecided),
+            ("results.edn", "{:valid? true}", Outcome::Passed),
+            (FILE, r#"{"outcome":"failed","sentence":"Test failed: x"}"#, Outcome::Failed),
+        ] {
+            std::fs::write(folder.path().join(file), text).unwrap();
+            assert_eq!(StoredVerdict::read(folder.path()).outcome, outcome, "{text}");
+        }
+    }
+}
