@@ -148,7 +148,7 @@ fn a_run_that_the_runner_cuts_short_has_its_own_status() {
 }
 
 /// Sweeps a cheap node and one that keeps a core busy. Returns for each the cores of a run, and the size of a wave.
-fn paces(time_limit: &str) -> [(f64, usize); 2] {
+fn paces(size: &str) -> [(f64, usize); 2] {
     let batching = fixtures().join("nodes/batching.py");
     let busy = format!(
         "#!/usr/bin/env python3\nimport threading\n\
@@ -158,10 +158,9 @@ fn paces(time_limit: &str) -> [(f64, usize); 2] {
     [format!("#!/bin/sh\nexec {batching:?}\n"), busy].map(|text| {
         let place = Place::new();
         program(&place.path("node"), &text);
-        let flags = "sweep --engine embedded --out out --batch-timeouts 50,100 --repetitions 1 --node-count 4 --rate 5 \
-                     --recovery 1s --bin node --time-limit";
+        let flags = "sweep --engine embedded --out out --batch-timeouts 50,100 --repetitions 1 --rate 5 --recovery 1s --bin node";
         let mut sweep = place.bench(&flags.split_whitespace().collect::<Vec<_>>());
-        let shown = stderr(&sweep.arg(time_limit).output().unwrap());
+        let shown = stderr(&sweep.args(size.split(' ')).output().unwrap());
         assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
         let line = shown.lines().find_map(|line| line.strip_prefix("a run takes ")).expect(&shown);
         let pace = line.strip_suffix(" at a time for now; --jobs sets another number").expect(line);
@@ -174,7 +173,7 @@ fn paces(time_limit: &str) -> [(f64, usize); 2] {
 #[test]
 fn the_cost_of_a_run_decides_how_many_run_in_parallel() {
     if has(Tool::Python) {
-        let [cheap, busy] = paces("1s");
+        let [cheap, busy] = paces("--node-count 1 --time-limit 1s");
         assert!(cheap.0 < busy.0 && cheap.1 >= busy.1, "{cheap:?} {busy:?}");
     }
 }
@@ -182,7 +181,7 @@ fn the_cost_of_a_run_decides_how_many_run_in_parallel() {
 #[test]
 #[ignore = "needs an idle machine: make timing"]
 fn timing_busy_nodes_get_the_cores_that_they_use() {
-    let [cheap, busy] = paces("3s");
+    let [cheap, busy] = paces("--node-count 4 --time-limit 3s");
     assert!(cheap.1 > 1 && busy.1 <= (bench_test::parallel::cores().get() / 4).max(1), "{cheap:?} {busy:?}");
 }
 

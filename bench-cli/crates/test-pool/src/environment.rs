@@ -16,6 +16,8 @@ impl Environment {
             ("LD_LIBRARY_PATH", without_cargos_folders(builds)),
             // With it, Python needs two system calls for a line, and each stops a simulated node.
             ("PYTHONUNBUFFERED", None),
+            // Otherwise an installed setuptools imports a module whenever Python starts.
+            ("SETUPTOOLS_USE_DISTUTILS", Some("stdlib".into())),
         ];
         if let Some(path) = path_without_pyenv() {
             changes.push(("PATH", Some(path)));

@@ -5,6 +5,7 @@
 
 mod environment;
 mod list;
+mod memory;
 mod pool;
 mod summary;
 
@@ -21,6 +22,9 @@ use self::list::Suite;
 
 /// Many tests sleep, so each core gets several.
 const TESTS_PER_CORE: usize = 3;
+
+/// Only tests with one of these words in their name rasterise their figures. All others still lay them out as SVG.
+const ABOUT_PICTURES: [&str; 5] = ["bench-report/", "plot::", "compare::", "make_sweep", "writes_rows_plots"];
 
 /// The names of the tests that start first, one on each line.
 const SLOWEST_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/slowest.txt");
@@ -60,8 +64,15 @@ fn main() -> anyhow::Result<ExitCode> {
         .sort_by_cached_key(|test| slowest.lines().position(|name| name == test.name).unwrap_or(usize::MAX));
 
     let environment = Environment::new()?;
+    let in_memory = memory::folder();
     for test in &mut suite.tests {
         environment.apply(&mut test.command);
+        if !memory::needs_disk(&test.name) {
+            test.command.envs(in_memory.as_ref().map(|folder| ("TMPDIR", folder.path())));
+        }
+        if !ABOUT_PICTURES.iter().any(|word| test.name.contains(word)) {
+            test.command.env("BENCH_CLI_NO_PIXELS", "1");
+        }
         // Every figure is then checked for labels that cover others, also one that a script draws.
         test.command.env("BENCH_CLI_STRICT_PLOTS", "1");
     }

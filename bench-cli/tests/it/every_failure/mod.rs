@@ -19,7 +19,7 @@ use tempfile::TempDir;
 
 use self::cluster::{Cluster, Configuration, LOSS, Mishap, Node};
 use self::commands::{Command, Project};
-use self::readers::{Folder, Reading};
+use self::readers::{Folder, Gates, Reading};
 use crate::common::folder_in_memory;
 
 /// A command on a node, and its result if nothing goes wrong.
@@ -153,16 +153,17 @@ impl Case {
             "it is ranked first",
         );
         self.expect(!folder.to_confirm().contains(&failed), situation, "confirm chooses what failed");
-        self.ask_gates(&folder, failed, situation);
-        self.ask_gates_with_two_files(path, &folder, situation);
+        let gates = folder.gates(&self.baseline);
+        self.check_gates(&folder, &gates, failed, situation);
+        self.ask_gates_with_two_files(path, &gates, situation);
         if hides_files {
-            self.hide_each_file(path, situation);
+            self.hide_each_file(path, &terminal.passed(), &gates, situation);
         }
     }
 
-    fn ask_gates(&mut self, folder: &Folder, failed: Configuration, situation: &str) {
-        for (index, (name, gate)) in folder.gates(&self.baseline).into_iter().enumerate() {
-            let is_new_loss = name == "--fail-on-regression" && self.is_design_unfit(failed);
+    fn check_gates(&mut self, folder: &Folder, gates: &Gates, failed: Configuration, situation: &str) {
+        for (index, (name, gate)) in gates.iter().enumerate() {
+            let is_new_loss = *name == "--fail-on-regression" && self.is_design_unfit(failed);
             let may_pass = !folder.lists(failed) && !is_new_loss;
             self.expect(may_pass || !matches!(gate, Gate::Pass(_)), situation, &format!("{name} passes"));
             let is_named = self.fails_anyway[index] || names_failure(&format!("{gate:?}"));
@@ -171,14 +172,14 @@ impl Case {
     }
 
     /// Checks the two files that users commit.
-    fn ask_gates_with_two_files(&mut self, path: &Path, whole: &Folder, situation: &str) {
+    fn ask_gates_with_two_files(&mut self, path: &Path, of_whole_folder: &Gates, situation: &str) {
         let clone = folder_in_memory();
         for name in ["sweep.toml", "sweep.csv"] {
             fs::copy(path.join(name), clone.path().join(name)).unwrap();
         }
         let gates = Folder::read(clone.path()).unwrap().gates(&self.baseline);
-        for ((name, gate), (_, of_whole)) in gates.iter().zip(whole.gates(&self.baseline)) {
-            let agrees = rank(gate) <= rank(&of_whole)
+        for ((name, gate), (_, of_whole)) in gates.iter().zip(of_whole_folder) {
+            let agrees = rank(gate) <= rank(of_whole)
                 && names_failure(&format!("{gate:?}")) == names_failure(&format!("{of_whole:?}"));
             self.expect(agrees, situation, &format!("{name} forgets the failure with two files"));
         }
@@ -234,10 +235,14 @@ impl Case {
         readings
     }
 
-    fn hide_each_file(&mut self, path: &Path, situation: &str) {
-        let whole = Folder::read(path).unwrap();
-        let passed = whole.terminal().passed();
-        let gates = whole.gates(&self.baseline);
+    /// `passed` and `gates` are the answers with all files.
+    fn hide_each_file(
+        &mut self,
+        path: &Path,
+        passed: &BTreeSet<Configuration>,
+        gates: &Gates,
+        situation: &str,
+    ) {
         for file in files_in(path) {
             let contents = fs::read(&file).unwrap();
             fs::remove_file(&file).unwrap();
@@ -245,13 +250,13 @@ impl Case {
             let situation = format!("{situation}, without {name}");
             if let Ok(folder) = Folder::read(path) {
                 let terminal = folder.terminal();
-                let is_no_better = terminal.passed().is_subset(&passed) && terminal.text.contains(LOSS);
+                let is_no_better = terminal.passed().is_subset(passed) && terminal.text.contains(LOSS);
                 self.expect(
                     is_no_better || terminal.text.contains(&name),
                     &situation,
                     "the terminal is content",
                 );
-                for ((reader, gate), (_, before)) in folder.gates(&self.baseline).iter().zip(&gates) {
+                for ((reader, gate), (_, before)) in folder.gates(&self.baseline).iter().zip(gates) {
                     let is_told = format!("{gate:?}").contains(&name);
                     self.expect(
                         rank(gate) <= rank(before) || is_told,

@@ -19,6 +19,9 @@ use super::commands::LIMITS;
 
 const WIDTH: usize = 10_000;
 
+/// The answer of each gate, with its name.
+pub type Gates = [(&'static str, Gate); 3];
+
 pub struct Folder {
     pub stored: StoredSweep,
     runs: SweepRuns,
@@ -71,7 +74,7 @@ impl Folder {
     }
 
     /// Returns the answers of `--fail-if` with a threshold and with `unmet`, and of `--fail-on-regression`.
-    pub fn gates(&self, baseline: &Folder) -> [(&'static str, Gate); 3] {
+    pub fn gates(&self, baseline: &Folder) -> Gates {
         let conclusions = self.conclusions();
         let before = GatedSweep::new("baseline", &baseline.stored, &baseline.runs);
         let after = GatedSweep::new("out", &self.stored, &self.runs);

@@ -28,7 +28,12 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
         ("downwards", "--strict", Habit::SendsOneWay, "only one way"),
         ("ring", "--nemesis partition --nemesis-interval 1", Habit::OmitsValue, "send it again until"),
         ("chatty", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
-        ("forgetful", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
+        (
+            "forgetful",
+            "--max-msgs-per-op 3 --time-limit 1 --recovery 1",
+            Habit::ForwardsKnown,
+            "a value that the node already had",
+        ),
         ("deaf", "--max-msgs-per-op 3", Habit::NeverAnswers, "`copy` has a msg_id but is never answered"),
         ("choosy", "--max-msgs-per-op 3", Habit::NeverAnswers, "Some `copy` requests are never answered"),
         ("hasty", "--max-msgs-per-op 3", Habit::RepeatsEarly, "a round trip takes 200 ms"),

@@ -2,6 +2,7 @@
 #![cfg(simulated)]
 
 use std::fs;
+use std::net::TcpListener;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
@@ -47,6 +48,13 @@ for line in map(json.loads, sys.stdin):
 const TEST: &str = "test -w echo --node-count 2 --rate 20 --time-limit 1 --seed 1 --no-plots --bin node.py";
 const COMPUTES_AND_FAILS: &str = "compute(); body['echo'] = 'wrong'";
 
+/// Returns a server, and Python code that connects to it. That ends simulated time sooner than `compute()` does.
+fn server_and_client() -> (TcpListener, String) {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = server.local_addr().unwrap().port();
+    (server, format!("__import__('socket').create_connection(('127.0.0.1', {port})).close()"))
+}
+
 fn command(place: &Place, line: &str) -> Command {
     place.bench(&line.split_whitespace().collect::<Vec<_>>())
 }
@@ -77,7 +85,8 @@ fn a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
 
 #[test]
 fn json_has_the_clock_of_a_test_that_fell_back() {
-    let Some(place) = place_with_node(COMPUTES_AND_FAILS) else { return };
+    let (_server, connects) = server_and_client();
+    let Some(place) = place_with_node(&format!("{connects}; body['echo'] = 'wrong'")) else { return };
     let json: Json = serde_json::from_slice(&run(&place, &format!("{TEST} --format json")).stdout).unwrap();
     assert!(json["clock"] == "real" && json["repeats"] == false, "{json}");
     assert!(json["fallback"].as_str().unwrap().contains("cannot run in simulated time"), "{json}");
@@ -86,9 +95,8 @@ fn json_has_the_clock_of_a_test_that_fell_back() {
 
 #[test]
 fn a_node_that_connects_to_a_server_falls_back_and_the_simulated_engine_refuses_it() {
-    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let (server, connects) = server_and_client();
     let port = server.local_addr().unwrap().port();
-    let connects = format!("import socket; socket.create_connection(('127.0.0.1', {port})).close()");
     let Some(place) = place_with_node(&connects) else { return };
     let output = run(&place, TEST);
     let (said, reason) = (stdout(&output), format!("it calls connect to reach 127.0.0.1:{port}"));
@@ -171,7 +179,9 @@ fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
 
 #[test]
 fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
-    let Some(place) = place_with_node("os.environ['BATCH_TIMEOUT_MS'] == '2' and compute()") else { return };
+    let (_server, connects) = server_and_client();
+    let on_echo = format!("os.environ['BATCH_TIMEOUT_MS'] == '2' and {connects}");
+    let Some(place) = place_with_node(&on_echo) else { return };
     let sweep = "sweep -w echo --bin node.py --out out --node-count 1 --time-limit 1s --rate 20 --latency 0 \
                  --batch-timeout 1,2 --repetitions 1 --seed 1 --jobs 1";
     let output = run(&place, &format!("{sweep} --engine simulated"));

@@ -98,8 +98,14 @@ const SCREEN_SCALE: f32 = 2.0;
 /// PNG pixels per SVG pixel in a plot for a paper: 600 dpi, where SVG has 96.
 const PRINT_SCALE: f32 = 600.0 / 96.0;
 
+/// With this variable, each PNG has one pixel. It is for tests that never look at the pictures of their commands.
+const NO_PIXELS_VARIABLE: &str = "BENCH_CLI_NO_PIXELS";
+
 /// Rasterises the plot, at print resolution if its size is in millimetres.
 fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
+    if std::env::var_os(NO_PIXELS_VARIABLE).is_some() {
+        return Ok(Pixmap::new(1, 1).expect("one pixel is a valid size").encode_png()?);
+    }
     let tree = parse(svg)?;
     let scale = if svg.split('>').next().is_some_and(|root| root.contains("mm\"")) {
         PRINT_SCALE
@@ -121,6 +127,8 @@ fn encode_opaque(pixels: &Pixmap) -> Result<Vec<u8>, png::EncodingError> {
     encoder.set_color(png::ColorType::Rgba);
     // Filters do not pay on areas of one colour.
     encoder.set_filter(png::Filter::NoFilter);
+    // The default level takes twice as long, for files that are a sixth smaller.
+    encoder.set_deflate_compression(png::DeflateCompression::Level(2));
     let mut writer = encoder.write_header()?;
     writer.write_image_data(pixels.data())?;
     writer.finish()?;

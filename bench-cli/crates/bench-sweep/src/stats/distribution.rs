@@ -1,5 +1,8 @@
 //! Quantiles and tails of the normal distribution, of Student's t, of F and of the hypergeometric distribution.
 
+use std::cell::RefCell;
+
+use rustc_hash::FxHashMap;
 use statrs::distribution::{
     ContinuousCDF as _, DiscreteCDF as _, FisherSnedecor, Hypergeometric, Normal, StudentsT,
 };
@@ -11,7 +14,18 @@ pub fn normal_quantile(probability: f64) -> f64 {
 
 /// Returns the inverse CDF of Student's t distribution. `degrees_of_freedom` must be positive.
 pub fn t_quantile(probability: f64, degrees_of_freedom: f64) -> f64 {
-    students_t(degrees_of_freedom).inverse_cdf(probability)
+    const MAX_KNOWN: usize = 1024;
+    thread_local! {
+        /// Finding a quantile takes many iterations, and each row of a table asks for the same few.
+        static KNOWN: RefCell<FxHashMap<[u64; 2], f64>> = RefCell::default();
+    }
+    KNOWN.with_borrow_mut(|known| {
+        if known.len() >= MAX_KNOWN {
+            known.clear();
+        }
+        let entry = known.entry([probability, degrees_of_freedom].map(f64::to_bits));
+        *entry.or_insert_with(|| students_t(degrees_of_freedom).inverse_cdf(probability))
+    })
 }
 
 /// Returns the two-sided p-value of `t` under Student's t distribution. `degrees_of_freedom` must be

@@ -1,0 +1,33 @@
+//! Keeps the tests' temporary files in memory. On a disk, creating and syncing them takes a tenth of the time.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+
+use rustix::fs::{StatVfsMountFlags, statvfs};
+use tempfile::TempDir;
+
+const MEMORY: &str = "/dev/shm";
+
+/// A container often has only 64 MB there.
+const MIN_FREE_BYTES: u64 = 2 << 30;
+
+/// Tests with one of these words in their name are about what a real file system does.
+const ON_DISK: [&str; 4] = ["simtime/", "power", "disk", "source_rule::"];
+
+/// Creates a folder in memory, unless the user has chosen `TMPDIR`, or memory is too small or executes no program.
+pub fn folder() -> Option<TempDir> {
+    let memory = statvfs(MEMORY).ok()?;
+    let is_fit = memory.f_bavail * memory.f_frsize >= MIN_FREE_BYTES
+        && !memory.f_flag.contains(StatVfsMountFlags::NOEXEC);
+    if !is_fit || std::env::var_os("TMPDIR").is_some() {
+        return None;
+    }
+    let folder = tempfile::Builder::new().prefix("tmp").tempdir_in(MEMORY).ok()?;
+    // As in /tmp, since some tests run as another user.
+    fs::set_permissions(&folder, Permissions::from_mode(0o1777)).ok()?;
+    Some(folder)
+}
+
+pub fn needs_disk(test: &str) -> bool {
+    ON_DISK.iter().any(|word| test.contains(word))
+}
