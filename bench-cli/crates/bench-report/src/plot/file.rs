@@ -35,14 +35,20 @@ pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
 /// Returns a warning if PNG and PDF files of these plots would have boxes in place of characters.
 pub fn font_warning<'a>(svgs: impl IntoIterator<Item = &'a str>) -> Option<String> {
     const MAX_SHOWN: usize = 12;
-    let missing = |svg| without_notes(svg).chars().filter(|&letter| !has_glyph(letter)).collect::<Vec<_>>();
-    let missing: String = distinct(svgs.into_iter().flat_map(missing)).into_iter().take(MAX_SHOWN).collect();
+    let missing = distinct(svgs.into_iter().flat_map(missing_glyphs));
+    let missing: String = missing.into_iter().take(MAX_SHOWN).collect();
     (!missing.is_empty()).then(|| {
         format!(
             "the font of PNG and PDF plots lacks {missing}, so they show boxes; use the SVG files, or \
              bench-cli plot --rename 'OLD=NEW'"
         )
     })
+}
+
+fn missing_glyphs(svg: &str) -> Vec<char> {
+    let svg = without_notes(svg);
+    let lines = svg.lines().filter(|line| !line.is_ascii());
+    lines.flat_map(str::chars).filter(|&letter| !has_glyph(letter)).collect()
 }
 
 /// Checks that a plot may be written to the user's `path`. An existing file may be overwritten only if it is
