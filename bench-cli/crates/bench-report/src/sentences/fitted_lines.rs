@@ -4,6 +4,7 @@ use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::Quantile;
+use bench_test::few::SortFew as _;
 
 use super::equation;
 
@@ -38,7 +39,7 @@ impl<'a> Lines<'a> {
         let mut quantiles: Vec<Quantile> = present([Quantile::P50, Quantile::Max]).collect();
         if quantiles.len() < 2 {
             quantiles.extend(present([Quantile::P95, Quantile::P99]));
-            quantiles.sort();
+            quantiles.sort_few();
         }
         let mut equations: Vec<String> = match quantiles.is_empty() {
             true => equation::of_messages(series).into_iter().collect(),

@@ -11,6 +11,7 @@ use super::RunControl;
 use super::driver::{DriverStats, Liveness};
 use crate::config::TestConfig;
 use crate::explain::{diagnosis, early_end, silence};
+use crate::few::SortFew as _;
 use crate::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations_in};
 use crate::output_tail::OutputTail;
 use crate::wire::protocol_error::ProtocolError;
@@ -68,7 +69,8 @@ impl Examined {
         }
         let broke = findings.iter().find(|finding| finding.cause == Cause::BrokeAfterRun);
         causes.extend(broke.map(|finding| format!("Then, {}.", finding.sentence)));
-        counterexamples.sort_by_key(|one| (one.claim() != Claim::WrongValue, one.claim() != Claim::Stuck));
+        counterexamples
+            .sort_few_by_key(|one| (one.claim() != Claim::WrongValue, one.claim() != Claim::Stuck));
         let diagnosis = diagnosis::diagnose(history, &report, &nodes);
         let is_busy = findings.has(&Cause::BusyMachine) && stats.lateness.can_time_out_clients();
         let is_after_pause =

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use bench_test::few::SortFew as _;
+
 use super::MetricDef;
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -46,7 +48,7 @@ impl Goal {
             Some((metric, if limit > 0.0 { highest / limit } else { f64::INFINITY }))
         };
         let mut loads: Vec<_> = self.bounds.iter().filter_map(load).collect();
-        loads.sort_by(|a, b| b.1.total_cmp(&a.1));
+        loads.sort_few_by(|a, b| b.1.total_cmp(&a.1));
         loads
     }
 

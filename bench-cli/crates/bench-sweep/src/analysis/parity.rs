@@ -1,6 +1,7 @@
 //! Checks that an engine reproduces the results of a reference engine, such as real Maelstrom. Series are
 //! paired as in [`compare`](super::compare), and their medians must agree within a tolerance.
 
+use bench_test::few::SortFew as _;
 use bench_test::options::engine::ClockKind;
 use node::StrategyKind;
 
@@ -107,7 +108,7 @@ impl<'a> Parity<'a> {
         }
         // Keep the metrics of each configuration together.
         let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
-        ratios.sort_by_key(|one| (name(one.configuration), one.configuration.run.batch_timeout));
+        ratios.sort_few_by_key(|one| (name(one.configuration), one.configuration.run.batch_timeout));
         Parity { ratios, tolerance }
     }
 

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bench_test::causes::Habit;
+use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 
 use super::check::{FRESH_RUNS, MAX_CHECKS, Room, Ruling, rule};
@@ -218,8 +219,9 @@ impl<'a> Search<'a> {
                 confirmed.push(check);
             }
         }
-        confirmed
-            .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
+        confirmed.sort_few_by(|a, b| {
+            self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms()))
+        });
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
         let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS && checks.len() < MAX_CHECKS;

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_test::few::SortFew as _;
+
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
@@ -55,7 +57,7 @@ fn execute_with_grid(
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let mut parts = parts(wave, options)?;
-    parts.sort_by_key(|part| part.options.directory != options.directory);
+    parts.sort_few_by_key(|part| part.options.directory != options.directory);
     parts[0].spec.clone_from(spec);
     Ok(parts::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_test::few::SortFew as _;
 use bench_test::text;
 use serde::{Deserialize, Serialize};
 
@@ -189,7 +190,7 @@ fn without_table(spec_file: &str) -> String {
 fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
     let is_top = subfolder == Path::new("");
     let mut entries = files_in(&folder.join(subfolder));
-    entries.sort();
+    entries.sort_few();
     for entry in entries {
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
         let path = subfolder.join(&*name);

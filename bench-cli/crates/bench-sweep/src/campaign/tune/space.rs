@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::value::{Number, Value};
@@ -47,7 +48,7 @@ impl Dimension {
         let is_numeric =
             values.iter().all(|one| one.value.size().is_some() && std::mem::discriminant(&one.value) == kind);
         if is_numeric {
-            values.sort_by(|a, b| a.value.cmp(&b.value));
+            values.sort_few_by(|a, b| a.value.cmp(&b.value));
         }
         Dimension { parameter, values, is_numeric }
     }
@@ -138,13 +139,8 @@ impl Space {
 
     fn own_choice(&self, axis: &Dimension) -> Option<Choice> {
         let (_, value) = self.own.iter().find(|(name, _)| name == axis.parameter.name())?;
-        Some(
-            axis.values
-                .iter()
-                .find(|one| one.value == *value)
-                .cloned()
-                .unwrap_or_else(|| value.clone().into()),
-        )
+        let listed = axis.values.iter().find(|choice| choice.value == *value);
+        Some(listed.cloned().unwrap_or_else(|| value.clone().into()))
     }
 
     /// Returns whether `run` has the values of the node's source.
@@ -306,7 +302,7 @@ impl Space {
             let values = points.iter().map(|point| point[index].clone());
             let mut values: Vec<Choice> = values.filter(|one| seen.insert(one.value.clone())).collect();
             if axis.is_numeric {
-                values.sort_by(|a, b| a.value.cmp(&b.value));
+                values.sort_few_by(|a, b| a.value.cmp(&b.value));
             }
             sweep.grid.set(axis.parameter.clone(), values);
         }

@@ -83,14 +83,6 @@ impl Race {
         self.space.numeric().flat_map(|axis| self.lines(axis).into_iter().map(move |line| (axis, line)))
     }
 
-    /// Returns the new ones among the `scored` configurations with the lowest scores.
-    fn most_promising(&self, mut scored: Vec<(f64, Configuration)>) -> Vec<Configuration> {
-        scored.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let mut points = self.new_points(scored.into_iter().map(|(_, point)| point).collect());
-        points.truncate(MAX_NEW);
-        points
-    }
-
     /// Returns new configurations that may meet the limits, while no candidate is expected to.
     fn first_passes(&self) -> Vec<Configuration> {
         let mut scored = Vec::new();
@@ -105,7 +97,7 @@ impl Race {
                 scored.extend(point.map(|point| (self.score(pair[0]), point)));
             }
         }
-        match self.most_promising(scored) {
+        match self.most_promising(scored, MAX_NEW) {
             none if none.is_empty() && self.safest().is_none() => {
                 self.midpoints().into_iter().take(MAX_NEW).collect()
             }
@@ -125,7 +117,7 @@ impl Race {
             }
         }
         scored.retain(|(score, _)| *score < self.score(incumbent) * (1.0 - MIN_GAIN));
-        let points = self.most_promising(scored);
+        let points = self.most_promising(scored, MAX_NEW);
         if !points.is_empty() {
             return points;
         }

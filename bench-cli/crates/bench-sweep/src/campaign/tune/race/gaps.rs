@@ -1,5 +1,7 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
+use bench_test::few::SortFew as _;
+
 use super::{MIN_DIFFERENCE, Race};
 use crate::analysis::MetricDef;
 use crate::campaign::tune::space::Configuration;
@@ -16,23 +18,29 @@ impl Race {
             for line in self.lines(axis) {
                 for pair in line.windows(2) {
                     let (low, high) = (pair[0], pair[1]);
-                    let promise = self.promise((low, high), &line, leader);
-                    let wide = self.gap(axis, low, high) > self.min_gap();
-                    if let Some(promise) = promise.filter(|_| wide)
-                        && let Some(point) = self.space.between(
+                    if self.gap(axis, low, high) > self.min_gap() {
+                        let point = self.space.between(
                             axis,
                             &self.candidates[low].point,
                             &self.candidates[high].point,
-                        )
-                    {
-                        gaps.push((promise, point));
+                        );
+                        gaps.extend(self.promise((low, high), &line, leader).zip(point));
                     }
                 }
             }
         }
-        gaps.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let mut points = self.new_points(gaps.into_iter().map(|(_, point)| point).collect());
-        points.truncate(MAX_GAPS);
+        self.most_promising(gaps, MAX_GAPS)
+    }
+
+    /// Returns up to `most` new ones among the `scored` configurations, lowest score first.
+    pub(super) fn most_promising(
+        &self,
+        mut scored: Vec<(f64, Configuration)>,
+        most: usize,
+    ) -> Vec<Configuration> {
+        scored.sort_few_by(|a, b| a.0.total_cmp(&b.0));
+        let mut points = self.new_points(scored.into_iter().map(|(_, point)| point).collect());
+        points.truncate(most);
         points
     }
 
@@ -69,7 +77,7 @@ impl Race {
             }
         }
         let value = |index: &usize| self.value(axis, *index);
-        lines.iter_mut().for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
+        lines.iter_mut().for_each(|line| line.sort_few_by(|a, b| value(a).total_cmp(&value(b))));
         lines
     }
 
