@@ -1,6 +1,6 @@
 //! Stable sorts for short lists, and for those that are sorted once in a command.
 //!
-//! The standard library compiles its sort again for each closure, which was an eighth of our compile time. These methods share
+//! The standard library compiles its sort again for each closure, which was a seventh of the code of bench-sweep. These methods share
 //! one copy of it, and compare through a pointer. Use `sort_by` for what grows with the messages of a run.
 
 use std::cmp::Ordering;

@@ -26,7 +26,7 @@ pub(crate) fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], p
     let bounds = |limits: &Limits| limits.goal().bounds;
     let has_same_limits =
         sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
-    // Releases that store their freedom also store whether runs are to come.
+    // A release that writes `freedom` into the manifest also marks an unfinished sweep.
     let has_ended = sweep.freedom.is_some()
         || plan.missing == [Missing::Partitions] && sweep.has_run_with_partitions() && limits.len() == 1;
     has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()

@@ -14,7 +14,7 @@ const MIN_FREE_BYTES: u64 = 2 << 30;
 /// Tests with one of these words in their name are about what a real file system does.
 const ON_DISK: [&str; 4] = ["simtime/", "power", "disk", "source_rule::"];
 
-/// Creates a folder in memory, unless the user has chosen `TMPDIR`, or memory is too small or executes no program.
+/// Creates a folder in `/dev/shm`, unless `TMPDIR` is set, or that file system is too small or mounted `noexec`.
 pub fn folder() -> Option<TempDir> {
     let memory = statvfs(MEMORY).ok()?;
     let is_fit = memory.f_bavail * memory.f_frsize >= MIN_FREE_BYTES

@@ -1,7 +1,5 @@
 //! The plots of one sweep or of several: which ones apply, and what each shows.
 
-use std::panic::resume_unwind;
-
 use anyhow::Context as _;
 use bench_sweep::analysis::breakdown::Breakdown;
 use bench_sweep::analysis::conclusions::Curve;
@@ -12,6 +10,7 @@ use bench_sweep::spec::Limits;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
 use bench_test::options::usage::UsageError;
+use bench_test::parallel::{cores, in_parallel};
 
 use super::levels::Levels;
 use super::page::Page;
@@ -170,24 +169,21 @@ impl<'c, 'a> Figures<'c, 'a> {
     /// Draws each plot that applies. One that fails is left out, and passed to `on_error`.
     pub fn draw_all(&self, mut on_error: impl FnMut(&str, anyhow::Error)) -> Vec<Picture> {
         let mut pictures = Vec::new();
-        for (&(name, caption, _), svg) in self.draw_side_by_side() {
-            match svg {
-                Ok(svg) => pictures.push(Picture { name: name.to_owned(), caption: caption.to_owned(), svg }),
-                Err(error) => on_error(name, error),
-            }
-        }
+        in_parallel(
+            cores().get(),
+            PLOTS.iter().filter(|(name, ..)| self.applies(name)),
+            |&(name, caption, _)| (name, caption, self.draw(name)),
+            |(name, caption, svg)| {
+                match svg {
+                    Ok(svg) => {
+                        pictures.push(Picture { name: name.to_owned(), caption: caption.to_owned(), svg })
+                    }
+                    Err(error) => on_error(name, error),
+                }
+                true
+            },
+        );
         pictures
-    }
-
-    fn draw_side_by_side(&self) -> Vec<(&'static super::PlotKind, anyhow::Result<String>)> {
-        std::thread::scope(|scope| {
-            let kinds = PLOTS.iter().filter(|(name, ..)| self.applies(name));
-            let threads: Vec<_> = kinds.map(|kind| scope.spawn(move || (kind, self.draw(kind.0)))).collect();
-            threads
-                .into_iter()
-                .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)))
-                .collect()
-        })
     }
 
     /// Draws the latency of each of several series by itself, because a slow series squashes the others on a shared

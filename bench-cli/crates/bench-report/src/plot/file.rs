@@ -133,7 +133,7 @@ fn encode_opaque(pixels: &Pixmap) -> Result<Vec<u8>, png::EncodingError> {
     encoder.set_color(png::ColorType::Rgba);
     // Filters do not pay on areas of one colour.
     encoder.set_filter(png::Filter::NoFilter);
-    // The default level takes twice as long, for files that are a sixth smaller.
+    // At the default level, compression is a tenth of a quick sweep, and the files are only a sixth smaller.
     encoder.set_deflate_compression(png::DeflateCompression::Level(2));
     let mut writer = encoder.write_header()?;
     writer.write_image_data(pixels.data())?;

@@ -344,7 +344,7 @@ impl<'a> Tuner<'a> {
         Ok(ended.stopped)
     }
 
-    /// Keeps `attempts`, and tells the race of the failures that it does not meet among its own runs.
+    /// Stores `attempts`, and gives the race their failures, except the last attempts of checks.
     fn take_attempts(&mut self, attempts: SweepRuns) {
         let mut failures = attempts.failures();
         failures
