@@ -19,9 +19,10 @@ fn an_ordinary_user_can_simulate() {
     copy_program(Path::new(env!("CARGO_BIN_EXE_bench-cli")), &own);
     let bin = folder.path().join("node.py");
     let text = fs::read_to_string(fixture_node("workloads/echo.py")).expect("a node");
-    let library = fs::read_to_string(fixture_node("workloads/brisk.py")).expect("its library");
     program(&bin, &text);
-    fs::write(folder.path().join("brisk.py"), library).expect("a written file");
+    for library in ["brisk.py", "quick_json.py"] {
+        fs::copy(fixture_node("workloads").join(library), folder.path().join(library)).expect("a library");
+    }
     let flags =
         "--reuid 65534 --regid 65534 --clear-groups --no-new-privs --bounding-set -all --inh-caps -all";
     let allowed = Command::new("chown").arg("-R").arg("65534:65534").arg(folder.path()).status();
