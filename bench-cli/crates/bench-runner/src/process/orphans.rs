@@ -14,6 +14,7 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::fs;
+use std::io::Read as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 use std::time::Duration;
@@ -24,6 +25,8 @@ use crate::system::procfs;
 
 /// The environment variable that holds the mark: the supervisor's [`identity`], a space, and the run's path.
 pub const VARIABLE: &str = "BENCH_CLI_RUN";
+
+const USUAL_ENVIRONMENT_BYTES: usize = 1 << 14;
 
 /// Returns the environment variable that marks a process as part of the run in `directory`, supervised by
 /// this process.
@@ -117,9 +120,9 @@ fn is_dead(supervisor: &str) -> bool {
 /// Lists the marked processes for whose supervisor and run directory `is_over` returns true.
 fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
     let Some(procfs) = procfs() else { return Vec::new() };
+    let mut environment = Vec::with_capacity(USUAL_ENVIRONMENT_BYTES);
     let is_orphan = |process: &Pid| {
-        let path = procfs.join(format!("{}/environ", process.as_raw_nonzero()));
-        let environment = fs::read(path).unwrap_or_default();
+        read_unsized(&procfs.join(format!("{}/environ", process.as_raw_nonzero())), &mut environment);
         let mut variables = environment.split(|&byte| byte == 0);
         let mark = variables.find_map(|entry| entry.strip_prefix(VARIABLE.as_bytes())?.strip_prefix(b"="));
         let mark = mark.and_then(|mark| mark.split_at_checked(mark.iter().position(|&byte| byte == b' ')?));
@@ -131,6 +134,13 @@ fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
     let numbers =
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok().and_then(Pid::from_raw));
     numbers.filter(is_orphan).collect()
+}
+
+/// Replaces `bytes` by what can be read of a file of procfs. Since those have no size, [`fs::read`] would ask for it in
+/// vain, and then read in ever larger pieces.
+fn read_unsized(path: &Path, bytes: &mut Vec<u8>) {
+    bytes.clear();
+    let _ = fs::File::open(path).and_then(|file| file.take(u64::MAX).read_to_end(bytes));
 }
 
 /// Kills the processes that [`orphans`] finds, including any that they fork meanwhile. Returns their number.
