@@ -193,7 +193,7 @@ fn is_of(challenge: &Challenge, record: &RunRecord) -> bool {
 
 /// Offers `--challenge` if only some of the runs have the settings of 3d and 3e.
 fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
-    let challenge = Challenge::from_name("3e").ok().filter(|_| args.challenge.is_none())?;
+    let challenge = Challenge::find("3e").filter(|_| args.challenge.is_none())?;
     let own = records.iter().filter(|record| is_of(challenge, record)).count();
     let runs = count(own, "run");
     (1..records.len())

@@ -53,7 +53,7 @@ impl Limits {
     }
 
     fn stage(&self) -> Option<&'static Stage> {
-        Challenge::from_name(self.challenge()).ok().map(Challenge::last_stage)
+        Challenge::find(self.challenge()).map(Challenge::last_stage)
     }
 
     /// Adds to a challenge's name how `runs` differ from its settings, so that no table or plot passes them off as the

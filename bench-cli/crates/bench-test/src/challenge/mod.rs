@@ -114,13 +114,19 @@ impl Challenge {
 
     /// Looks up a challenge, ignoring case. The error lists all challenges.
     pub fn from_name(name: &str) -> Result<&'static Challenge, UsageError> {
-        Challenge::ALL.iter().find(|challenge| challenge.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
+        Challenge::find(name).ok_or_else(|| {
             let list = Challenge::list();
             UsageError::new(format!(
                 "there is no challenge {name:?}; choose one of these:\n{}",
                 list.trim_end()
             ))
         })
+    }
+
+    /// Like [`Challenge::from_name`], for a name that need not be that of a challenge.
+    #[doc(hidden)]
+    pub fn find(name: &str) -> Option<&'static Challenge> {
+        Challenge::ALL.iter().find(|challenge| challenge.name.eq_ignore_ascii_case(name))
     }
 
     /// Looks up a list of challenges, such as `3b,3c`, and drops duplicates.

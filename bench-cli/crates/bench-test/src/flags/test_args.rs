@@ -353,7 +353,7 @@ fn adapted(arg: Arg) -> Arg {
 }
 
 fn limits_of(name: &str) -> Result<RunLimits, &'static str> {
-    let limits = Challenge::from_name(name).ok().and_then(|challenge| challenge.limits);
+    let limits = Challenge::find(name).and_then(|challenge| challenge.limits);
     limits.map(RunLimits::from).ok_or("use 3d or 3e")
 }
 

@@ -169,7 +169,7 @@ mod tests {
 
     #[test]
     fn each_stage_of_a_challenge_runs_after_the_cheap_runs_even_in_a_short_search() {
-        let challenge = Challenge::from_name("6b").ok();
+        let challenge = Challenge::find("6b");
         for (runs, expected) in [(None, [32, 33]), (Some(10), [5, 6])] {
             let search = Search { runs, ..search(WorkloadKind::TxnRwRegister, &[]) };
             let (explorer, known) = (Explorer { challenge, ..Explorer::new(search) }, Knowledge::default());
