@@ -21,7 +21,7 @@ use self::environment::Environment;
 use self::list::Suite;
 
 /// Many tests sleep, so each core gets several.
-const TESTS_PER_CORE: usize = 3;
+const TESTS_PER_CORE: usize = 4;
 
 /// Only tests with one of these words in their name rasterise their figures. All others still lay them out as SVG.
 const ABOUT_PICTURES: [&str; 5] = ["bench-report/", "plot::", "compare::", "make_sweep", "writes_rows_plots"];
