@@ -47,7 +47,3 @@ mod sweep;
 mod test;
 mod tune;
 mod tune_node;
-
-/// Many tests call the library, which is as fast as in the program only with its allocator.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -49,6 +49,15 @@ pub enum Mishap {
     Stops(usize),
 }
 
+impl Mishap {
+    pub fn index(self) -> Option<usize> {
+        match self {
+            Mishap::None => None,
+            Mishap::LosesOnce(index) | Mishap::LosesAgain(index) | Mishap::Stops(index) => Some(index),
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug)]
 pub struct Node {
     /// Whether values travel along the suggested topology, which makes the sweep forecast `tree4`.

@@ -90,11 +90,15 @@ impl Project {
         cluster.serve(|stop| {
             let options = Options { existing, stop, ..self.options(folder) };
             match command {
-                Command::Sweep => self.sweep(&options),
+                Command::Sweep => self.sweep(&options, &mut Strict),
                 Command::Tune => self.tune(None, &options),
                 Command::Confirm => confirm(&options),
             }
         });
+    }
+
+    pub fn narrated_sweep(&self, folder: &Path, cluster: &Cluster, narrator: &mut dyn answer::Narrator) {
+        cluster.serve(|stop| self.sweep(&Options { stop, ..self.options(folder) }, narrator));
     }
 
     /// Runs `tune --spec`, which starts from the runs of `given`.
@@ -108,10 +112,10 @@ impl Project {
         Options { jobs: NonZeroUsize::new(1), preflight: false, kept_node: self.node.clone(), ..options }
     }
 
-    fn sweep(&self, options: &Options) {
+    fn sweep(&self, options: &Options, narrator: &mut dyn answer::Narrator) {
         let freedom = Freedom { of_timeouts: true, of_runs: true, of_topology: true, skips_rest: false };
         let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
-        answer::run(&question, options, &mut Strict).unwrap();
+        answer::run(&question, options, narrator).unwrap();
     }
 
     fn tune(&self, given: Option<&StoredSweep>, options: &Options) {

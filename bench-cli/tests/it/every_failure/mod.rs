@@ -3,6 +3,7 @@
 //! SQLite tests its error paths in this way. The runs are counted and the files listed, so a new kind of either is
 //! covered without an edit. To see the faults of a failing test, read its message: it has a line for each.
 
+mod checkpoints;
 mod cluster;
 pub mod commands;
 mod readers;
@@ -17,6 +18,7 @@ use bench_sweep::campaign::sweep::Existing;
 use bench_sweep::gate::Gate;
 use tempfile::TempDir;
 
+use self::checkpoints::Checkpoints;
 use self::cluster::{Cluster, Configuration, LOSS, Mishap, Node};
 use self::commands::{Command, Project};
 use self::readers::{Folder, Gates, Reading};
@@ -28,6 +30,8 @@ struct Case {
     command: Command,
     node: Node,
     baseline: Folder,
+    /// Empty for the commands other than `sweep`.
+    checkpoints: Checkpoints,
     /// The same design with more messages, which must win a ranking if this one cannot.
     rival: Folder,
     /// Whether each gate fails the baseline, for its figures. It then has no need of other reasons.
@@ -51,7 +55,13 @@ impl Case {
         let rival = execute(&project, Command::Sweep, wasteful, &Cluster::new(wasteful, Mishap::None));
         let run_count = cluster.history.borrow().runs.len();
         let finished = Folder::read(baseline.path()).unwrap();
+        let checkpoints = if command == Command::Sweep {
+            Checkpoints::record(&project, node)
+        } else {
+            Checkpoints::default()
+        };
         let case = Case {
+            checkpoints,
             fails_anyway: finished.gates(&finished).map(|(_, gate)| matches!(gate, Gate::Fail(_))),
             baseline: finished,
             rival: Folder::read(rival.path()).unwrap(),
@@ -74,7 +84,12 @@ impl Case {
 
     fn execute(&self, mishap: Mishap) -> (TempDir, Cluster) {
         let cluster = Cluster::new(self.node, mishap);
-        (execute(&self.project, self.command, self.node, &cluster), cluster)
+        let folder = folder_in_memory();
+        if let Some(index) = mishap.index() {
+            self.checkpoints.restore(index, folder.path(), &cluster);
+        }
+        execute_in(folder.path(), &self.project, self.command, self.node, &cluster);
+        (folder, cluster)
     }
 
     fn expect(&mut self, holds: bool, situation: &str, fault: &str) {
@@ -131,7 +146,7 @@ impl Case {
 
     fn ask_readers(&mut self, path: &Path, failed: Configuration, situation: &str, hides_files: bool) {
         let folder = Folder::read(path).unwrap();
-        let terminal = folder.terminal();
+        let (terminal, gates) = folder.terminal_and_gates(&self.baseline);
         self.check_reading(&terminal, failed, situation);
         for report in folder.reports() {
             self.check_reading(&report, failed, situation);
@@ -153,7 +168,6 @@ impl Case {
             "it is ranked first",
         );
         self.expect(!folder.to_confirm().contains(&failed), situation, "confirm chooses what failed");
-        let gates = folder.gates(&self.baseline);
         self.check_gates(&folder, &gates, failed, situation);
         self.ask_gates_with_two_files(path, &gates, situation);
         if hides_files {
@@ -249,14 +263,14 @@ impl Case {
             let name = file.strip_prefix(path).unwrap().display().to_string();
             let situation = format!("{situation}, without {name}");
             if let Ok(folder) = Folder::read(path) {
-                let terminal = folder.terminal();
+                let (terminal, gates_without) = folder.terminal_and_gates(&self.baseline);
                 let is_no_better = terminal.passed().is_subset(passed) && terminal.text.contains(LOSS);
                 self.expect(
                     is_no_better || terminal.text.contains(&name),
                     &situation,
                     "the terminal is content",
                 );
-                for ((reader, gate), (_, before)) in folder.gates(&self.baseline).iter().zip(gates) {
+                for ((reader, gate), (_, before)) in gates_without.iter().zip(gates) {
                     let is_told = format!("{gate:?}").contains(&name);
                     self.expect(
                         rank(gate) <= rank(before) || is_told,
@@ -276,14 +290,18 @@ impl Case {
     }
 }
 
-/// Runs `command` in a new folder. The sweep that `confirm` needs has no mishap.
 fn execute(project: &Project, command: Command, node: Node, cluster: &Cluster) -> TempDir {
     let folder = folder_in_memory();
-    if command == Command::Confirm {
-        project.run(Command::Sweep, folder.path(), Existing::Resume, &Cluster::new(node, Mishap::None));
-    }
-    project.run(command, folder.path(), Existing::Resume, cluster);
+    execute_in(folder.path(), project, command, node, cluster);
     folder
+}
+
+/// The sweep that `confirm` needs has no mishap.
+fn execute_in(folder: &Path, project: &Project, command: Command, node: Node, cluster: &Cluster) {
+    if command == Command::Confirm {
+        project.run(Command::Sweep, folder, Existing::Resume, &Cluster::new(node, Mishap::None));
+    }
+    project.run(command, folder, Existing::Resume, cluster);
 }
 
 fn names_failure(text: &str) -> bool {

@@ -45,7 +45,17 @@ impl Folder {
 
     /// Returns the last screen of `sweep`, `merge` and `plot`.
     pub fn terminal(&self) -> Reading {
-        let text = short::render(&self.conclusions(), Path::new("out"), WIDTH);
+        self.terminal_of(&self.conclusions())
+    }
+
+    /// Returns [`Folder::terminal`] and [`Folder::gates`], from the same conclusions.
+    pub fn terminal_and_gates(&self, baseline: &Folder) -> (Reading, Gates) {
+        let conclusions = self.conclusions();
+        (self.terminal_of(&conclusions), self.gates_of(&conclusions, baseline))
+    }
+
+    fn terminal_of(&self, conclusions: &Conclusions<'_>) -> Reading {
+        let text = short::render(conclusions, Path::new("out"), WIDTH);
         let name = self.stored.csv.parent().and_then(Path::file_name).unwrap().to_str().unwrap();
         Reading { reader: "the terminal", text: text.replace(name, "out") }
     }
@@ -75,11 +85,14 @@ impl Folder {
 
     /// Returns the answers of `--fail-if` with a threshold and with `unmet`, and of `--fail-on-regression`.
     pub fn gates(&self, baseline: &Folder) -> Gates {
-        let conclusions = self.conclusions();
+        self.gates_of(&self.conclusions(), baseline)
+    }
+
+    fn gates_of(&self, conclusions: &Conclusions<'_>, baseline: &Folder) -> Gates {
         let before = GatedSweep::new("baseline", &baseline.stored, &baseline.runs);
         let after = GatedSweep::new("out", &self.stored, &self.runs);
         let [threshold, unmet] = ["msgs_per_op > 1000", "unmet"].map(|condition| {
-            (condition, gate::conditions(&after, &[condition.parse().unwrap()], &conclusions))
+            (condition, gate::conditions(&after, &[condition.parse().unwrap()], conclusions))
         });
         let question = (&CompareOptions::default(), &LIMITS[..]);
         let regression = gate::regression(&before, &[after], question, Required::All).remove(0);

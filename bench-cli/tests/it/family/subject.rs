@@ -25,6 +25,7 @@ use test_family::{Design, Recording, Timers};
 use crate::every_failure::commands::{Project, Strict};
 
 /// The settings and the limits of a sweep.
+#[derive(Clone, Copy, PartialEq)]
 pub struct Size {
     pub settings: &'static [(&'static str, &'static str)],
     pub timeouts: &'static str,
@@ -43,7 +44,7 @@ struct Engine {
 }
 
 pub struct Subject {
-    project: Project,
+    project: Rc<Project>,
     engine: Engine,
     pub limits: Limits,
 }
@@ -81,13 +82,43 @@ impl Engine {
     }
 }
 
-impl Subject {
-    pub fn new(design: Design, size: &Size, seed: u64) -> Subject {
+thread_local! {
+    /// Designs differ only in their engine, and opening a source starts Python.
+    static PROJECTS: RefCell<Vec<(ProjectKey, Rc<Project>)>> = RefCell::default();
+}
+
+#[derive(Clone, Copy, PartialEq)]
+struct ProjectKey {
+    size: Size,
+    has_timer: bool,
+    seed: u64,
+}
+
+impl ProjectKey {
+    fn project(self) -> Rc<Project> {
+        PROJECTS.with_borrow_mut(|projects| {
+            if let Some((_, project)) = projects.iter().find(|(key, _)| *key == self) {
+                return Rc::clone(project);
+            }
+            let project = Rc::new(self.new_project());
+            projects.push((self, Rc::clone(&project)));
+            project
+        })
+    }
+
+    fn new_project(self) -> Project {
+        let ProjectKey { size, has_timer, seed } = self;
         let mut file = SpecFile { limits: vec![size.limits], ..SpecFile::default() };
         file.parameters.extend(
             size.settings.iter().map(|&(name, value)| (name.to_owned(), ValueList(value.to_owned()))),
         );
-        let project = Project::with(file, design.has_timer().then_some(size.timeouts), seed);
+        Project::with(file, has_timer.then_some(size.timeouts), seed)
+    }
+}
+
+impl Subject {
+    pub fn new(design: Design, size: &Size, seed: u64) -> Subject {
+        let project = ProjectKey { size: *size, has_timer: design.has_timer(), seed }.project();
         let whole = project.spec.first_run().unwrap().settings.time_limit;
         Subject { project, engine: Engine { design, whole, results: Rc::default() }, limits: size.limits }
     }
