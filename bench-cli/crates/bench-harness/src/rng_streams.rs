@@ -1,7 +1,7 @@
 //! Seeded random numbers that are identical on every platform and with every version of the `rand` crates.
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 
 /// What a stream is used for. Each purpose has its own stream, so that using more numbers for one purpose
 /// does not change the others.
@@ -32,8 +32,14 @@ pub enum Purpose {
 }
 
 /// A reproducible stream of random numbers, determined by a seed and a [`Purpose`].
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct RngStream(ChaCha8Rng);
+
+impl Clone for RngStream {
+    fn clone(&self) -> RngStream {
+        RngStream(ChaCha8Rng::deserialize_state(&self.0.serialize_state()))
+    }
+}
 
 impl RngStream {
     pub fn new(seed: u64, purpose: Purpose) -> RngStream {
@@ -108,6 +114,14 @@ mod tests {
 
     /// Recorded once. A change here breaks `--seed` for every user.
     const PINNED: [u64; 4] = [681_896, 950_275, 427_516, 627_360];
+
+    #[test]
+    fn a_clone_goes_on_like_its_original() {
+        let mut original = RngStream::new(42, Purpose::Nemesis);
+        for _ in 0..100 {
+            assert_eq!(original.clone().bits(), original.bits());
+        }
+    }
 
     #[test]
     fn purposes_are_independent() {

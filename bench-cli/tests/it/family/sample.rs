@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::SeedableRng as _;
 use rand::seq::SliceRandom as _;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng as _;
 use test_family::{Bug, Design};
 
 /// Two choices, each as the index of its field and of its value.

@@ -9,9 +9,9 @@ use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::stats::groups::Groups;
 use bench_sweep::stats::median::Spread;
 use bench_test::options::durations::milliseconds;
+use chacha20::ChaCha8Rng;
 use rand::SeedableRng as _;
 use rand::seq::IndexedRandom as _;
-use rand_chacha::ChaCha8Rng;
 
 use super::{REPETITIONS, TIMEOUTS, runs};
 use crate::common::tool::{Tool, has};

@@ -8,9 +8,9 @@ use std::time::Duration;
 use bench_sweep::campaign::sweep::{self, Options, StoredSweep};
 use bench_sweep::gate::Gate;
 use bench_sweep::record::RunRecord;
+use chacha20::ChaCha8Rng;
 use rand::seq::index;
 use rand::{RngExt as _, SeedableRng as _};
-use rand_chacha::ChaCha8Rng;
 
 use super::gate::{gate, scaled};
 use super::{KEPT_RUNS, REPETITIONS, SWEEPS};

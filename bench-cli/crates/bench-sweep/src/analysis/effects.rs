@@ -363,8 +363,8 @@ fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests:
 #[cfg(test)]
 mod tests {
     use bench_test::options::value::Value;
+    use chacha20::ChaCha8Rng;
     use rand::{RngExt as _, SeedableRng as _};
-    use rand_chacha::ChaCha8Rng;
 
     use super::*;
     use crate::examples::example;

@@ -6,8 +6,8 @@ mod common;
 
 use std::process::Command;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng as _, SeedableRng as _};
 use simtime::{Input, Lookahead, Machine, Options, Output, Program, Progress, Shortcut};
 
 use self::common::{Built, GO_PIE, has};

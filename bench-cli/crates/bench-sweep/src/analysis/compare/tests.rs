@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use bench_test::options::engine::EngineKind;
+use chacha20::ChaCha8Rng;
 use node::StrategyKind;
 use rand::{RngExt as _, SeedableRng as _};
-use rand_chacha::ChaCha8Rng;
 
 use super::*;
 use crate::examples::{example, with_max};

@@ -5,11 +5,11 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 use std::rc::Rc;
 
+use chacha20::rand_core::Rng as _;
 use nix::libc;
 use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use rand_chacha::rand_core::Rng as _;
 
 use super::Kernel;
 use super::stops::Next;

@@ -23,11 +23,11 @@ use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::SeedableRng as _;
 use nix::errno::Errno;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng as _;
 use rustix::time::{ClockId, clock_gettime};
 use syscalls::Sysno;
 

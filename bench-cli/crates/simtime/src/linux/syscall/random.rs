@@ -1,8 +1,8 @@
 //! Emulates `getrandom` and `/dev/urandom` with bytes derived from the simulation's seed.
 
+use chacha20::rand_core::Rng as _;
 use nix::errno::Errno;
 use nix::libc;
-use rand_chacha::rand_core::Rng as _;
 use rustix::fs::{FileType, Stat, makedev};
 
 use super::types::Iovec;
