@@ -146,7 +146,7 @@ fn a_retry_timer_is_varied_like_any_other() {
     assert_says(&said, &["a round trip takes 200 ms", "That wait is set at node.py:"]);
     assert!(!said.contains("delays no value"), "two timeouts are too few to show that: {said}");
 
-    let test = "test -w broadcast --source . --node-count 2 --latency 10 --rate 20 --time-limit 1 --recovery 2 --no-plots";
+    let test = "test -w broadcast --source . --node-count 2 --latency 10 --rate 20 --time-limit 1 --recovery 2 --no-plots --seed 1";
     let said = says(&place, &format!("{test} --batcher --batch-timeout 200"), 0, "WARN");
     assert_says(&said, &["are sent again while their answers wait in the batcher"]);
 }

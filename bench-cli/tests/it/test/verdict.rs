@@ -81,7 +81,7 @@ fn a_pass_is_short_on_a_terminal_and_its_soak_command_runs() {
         return;
     }
     let place = with_bundled_node();
-    let test = "test --challenge 3a,3b --bin ./node --time-limit 1 --test-count 2 --no-plots --node-env A=b";
+    let test = "test --challenge 3a,3b --bin ./node --time-limit 1 --test-count 2 --no-plots --seed 1 --node-env A=b";
     let said = on_terminal(&place, 80, &test.split(' ').collect::<Vec<_>>());
     // The spinner's line is cleared before the next text.
     let lines: Vec<&str> =
