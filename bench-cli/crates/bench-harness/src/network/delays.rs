@@ -56,7 +56,7 @@ use crate::settings::Noise;
 pub struct DelayDistribution([u64; SHARES.len()]);
 
 /// The cumulative probabilities, in millionths, at which each [`DelayDistribution`] lists a quantile.
-const SHARES: [u64; 13] = [
+const SHARES: [u32; 13] = [
     0, 50_000, 100_000, 250_000, 500_000, 750_000, 900_000, 950_000, 975_000, 990_000, 999_000, 999_900,
     1_000_000,
 ];
@@ -69,10 +69,11 @@ impl DelayDistribution {
 
     /// Draws a duration in nanoseconds, interpolating linearly between the quantiles.
     pub fn nanos(&self, rng: &mut RngStream) -> u64 {
-        let share = rng.below(1_000_000);
-        let next = SHARES.partition_point(|&quantile| quantile <= share);
+        let share = rng.below(1_000_000) as u32;
+        // For so few shares, counting is faster than a binary search.
+        let next = SHARES.iter().map(|&listed| u32::from(listed <= share)).sum::<u32>() as usize;
         let [low, high] = [next - 1, next].map(|at| self.0[at] * 1_000);
-        low + (high - low) * (share - SHARES[next - 1]) / (SHARES[next] - SHARES[next - 1])
+        low + (high - low) * u64::from(share - SHARES[next - 1]) / u64::from(SHARES[next] - SHARES[next - 1])
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use anyhow::{Context as _, anyhow, ensure};
-use resvg::tiny_skia::{Color, Pixmap, Transform};
+use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::fontdb::{Database, Source};
 use resvg::usvg::{Options, Tree};
 use svg2pdf::{ConversionOptions, PageOptions};
@@ -118,11 +118,17 @@ fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
         SCREEN_SCALE
     };
     let scaled = |length: f32| (length * scale).ceil() as u32;
-    let mut pixels = Pixmap::new(scaled(tree.size().width()), scaled(tree.size().height()))
+    let mut pixels = white_pixels(scaled(tree.size().width()), scaled(tree.size().height()))
         .context("the plot is too large")?;
-    pixels.fill(Color::WHITE);
     resvg::render(&tree, Transform::from_scale(scale, scale), &mut pixels.as_mut());
     encode_opaque(&pixels).context("the plot cannot be written as PNG")
+}
+
+fn white_pixels(width: u32, height: u32) -> Option<Pixmap> {
+    let mut pixels = Pixmap::new(width, height)?;
+    // `Pixmap::fill` would set one pixel at a time.
+    pixels.data_mut().fill(u8::MAX);
+    Some(pixels)
 }
 
 /// Unlike [`Pixmap::encode_png`], neither demultiplies a copy nor tries every filter on each row.
