@@ -214,6 +214,20 @@ pub fn is_gone_soon(pid: &str) -> bool {
     false
 }
 
+/// Copies a folder recursively.
+pub fn copy_folder(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap() {
+        let path = entry.unwrap().path();
+        let copy = to.join(path.file_name().unwrap());
+        if path.is_dir() {
+            copy_folder(&path, &copy);
+        } else {
+            fs::copy(path, copy).unwrap();
+        }
+    }
+}
+
 /// Copies a program with `cp`. If this process wrote the copy, a child that another test forks meanwhile
 /// could inherit the file descriptor, and executing the copy would fail with `ETXTBSY`.
 pub fn copy_program(from: &Path, to: &Path) {

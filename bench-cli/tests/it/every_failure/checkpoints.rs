@@ -1,6 +1,5 @@
 //! Copies of a healthy sweep's folder between its waves, so that a mishap does not repeat all runs before it.
 
-use std::fs;
 use std::path::Path;
 
 use bench_sweep::analysis::SweepRuns;
@@ -12,7 +11,7 @@ use tempfile::TempDir;
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{Project, Strict};
-use crate::common::folder_in_memory;
+use crate::common::{copy_folder, folder_in_memory};
 
 struct Checkpoint {
     folder: TempDir,
@@ -62,18 +61,5 @@ impl Narrator for Recorder<'_> {
         copy_folder(self.folder, folder.path());
         self.checkpoints.push(Checkpoint { folder, runs: self.cluster.history.borrow().runs.clone() });
         Ok(())
-    }
-}
-
-fn copy_folder(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let path = entry.unwrap().path();
-        let copy = to.join(path.file_name().unwrap());
-        if path.is_dir() {
-            copy_folder(&path, &copy);
-        } else {
-            fs::copy(path, copy).unwrap();
-        }
     }
 }

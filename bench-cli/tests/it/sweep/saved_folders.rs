@@ -2,7 +2,6 @@
 //! rewrote.
 
 use std::fs;
-use std::path::Path;
 use std::process::{Command, Output};
 
 use bench_sweep::record::parameter_columns::ParameterColumns;
@@ -10,21 +9,12 @@ use bench_sweep::record::{columns, csv_file};
 use serde_json::Value as Json;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, bench_cli, fixtures, recorded, records, stderr, stdout};
-
-/// Copies a folder recursively.
-fn copied(folder: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(folder).unwrap() {
-        let (from, to) = (entry.as_ref().unwrap().path(), to.join(entry.unwrap().file_name()));
-        if from.is_dir() { copied(&from, &to) } else { fs::copy(from, to).map(drop).unwrap() }
-    }
-}
+use crate::common::{Place, bench, bench_cli, copy_folder, fixtures, recorded, records, stderr, stdout};
 
 /// Copies the sweep `fixtures/sweeps/<columns>`, which an earlier release wrote, to `out`.
 fn sweep_of(columns: &str) -> Place {
     let place = Place::new();
-    copied(&fixtures().join("sweeps").join(columns), &place.path("out"));
+    copy_folder(&fixtures().join("sweeps").join(columns), &place.path("out"));
     place
 }
 
@@ -105,7 +95,7 @@ fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
 #[test]
 fn shards_of_an_earlier_version_are_merged() {
     let place = Place::new();
-    copied(&fixtures().join("sweeps/shards"), &place.path("out/shards"));
+    copy_folder(&fixtures().join("sweeps/shards"), &place.path("out/shards"));
     // Give one shard CR line endings, as old spreadsheets on macOS write them.
     let saved = place.path("out/shards/2-of-2/sweep.csv");
     fs::write(&saved, fs::read_to_string(&saved).unwrap().replace('\n', "\r")).unwrap();
@@ -383,7 +373,7 @@ fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed
         return;
     }
     let place = Place::new();
-    copied(&fixtures().join("sweeps/source"), &place.path("out"));
+    copy_folder(&fixtures().join("sweeps/source"), &place.path("out"));
     let code = fs::read_to_string(fixtures().join("nodes/source/flood.go")).unwrap();
     let resume = "sweep --spec out --out out --runs 3";
     fs::write(place.path("main.go"), code.replace("resends = true", "resends = false")).unwrap();

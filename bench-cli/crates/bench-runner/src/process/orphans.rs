@@ -136,8 +136,8 @@ fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
     numbers.filter(is_orphan).collect()
 }
 
-/// Replaces `bytes` by what can be read of a file of procfs. Since those have no size, [`fs::read`] would ask for it in
-/// vain, and then read in ever larger pieces.
+/// Reads a procfs file into `bytes`, ignoring errors. Such files report a size of 0, so [`fs::read`] would start with a
+/// tiny buffer and need several system calls.
 fn read_unsized(path: &Path, bytes: &mut Vec<u8>) {
     bytes.clear();
     let _ = fs::File::open(path).and_then(|file| file.take(u64::MAX).read_to_end(bytes));
