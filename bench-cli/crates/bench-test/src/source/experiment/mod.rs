@@ -8,7 +8,7 @@ use bench_harness::settings::{NodeCommand, Settings};
 
 use self::trials::{Comparison, Cost, Trial, fastest_clock};
 use super::constant::{Constant, Form};
-use super::tokens::{Kind, Token, tokens};
+use super::tokens::{Kind, Language, Token, tokens};
 use super::vary::Varied;
 use super::{Source, Values};
 use crate::error::RunError;
@@ -240,14 +240,7 @@ impl Source {
 
     /// Returns whether the node may read its batch timeout from the environment.
     pub fn mentions_variable(&self) -> bool {
-        self.files.iter().any(|file| {
-            let text = file.searchable();
-            let is_variable =
-                |token: &Token<'_>| token.kind == Kind::Text && token.text.contains(BATCH_TIMEOUT_VARIABLE);
-            text.contains(BATCH_TIMEOUT_VARIABLE)
-                && (text.contains("process.env") || tokens(&text, file.language).iter().any(is_variable))
-                || text.contains(&format!("env.{BATCH_TIMEOUT_VARIABLE}"))
-        })
+        self.files.iter().any(|file| mentions_variable(&file.searchable(), file.language))
     }
 
     /// Finds the timers that values wait for only if they are shorter than `wait_ms`. A batch that is full sooner hides them.
@@ -337,4 +330,45 @@ fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
         effects.sort_by(|a, b| b.size().total_cmp(&a.size()));
     }
     effects
+}
+
+/// Returns whether `code` names the variable where it may read it: in a string, as a field, or as a shell does.
+fn mentions_variable(code: &str, language: Language) -> bool {
+    if !code.contains(BATCH_TIMEOUT_VARIABLE) {
+        return false;
+    }
+    let is_string =
+        |token: &Token<'_>| token.kind == Kind::Text && token.text.contains(BATCH_TIMEOUT_VARIABLE);
+    let is_name = |token: &Token<'_>| token.text.trim_start_matches('$') == BATCH_TIMEOUT_VARIABLE;
+    // Shell and Perl read a variable by its bare name.
+    let has_bare_names = language == Language::Other(true, "#");
+    code.contains("process.env")
+        || code.contains(&format!("env.{BATCH_TIMEOUT_VARIABLE}"))
+        || tokens(code, language).iter().any(|token| is_string(token) || has_bare_names && is_name(token))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn the_variable_is_noticed_however_a_language_reads_it() {
+        for (file, code, is_mentioned) in [
+            ("a.sh", "exec node --wait $BATCH_TIMEOUT_MS", true),
+            ("a.sh", "exec node --wait ${BATCH_TIMEOUT_MS:-100}ms", true),
+            ("a.sh", "wait=$((2 * BATCH_TIMEOUT_MS))", true),
+            ("a.sh", "exec node --wait \"$BATCH_TIMEOUT_MS\"", true),
+            ("a.pl", "my $wait = $ENV{BATCH_TIMEOUT_MS};", true),
+            ("a.go", "wait := os.Getenv(\"BATCH_TIMEOUT_MS\")", true),
+            ("a.js", "const { BATCH_TIMEOUT_MS } = process.env", true),
+            ("a.sh", "# It ignores $BATCH_TIMEOUT_MS.\nexec node", false),
+            ("a.py", "BATCH_TIMEOUT_MS = 100", false),
+            ("a.js", "const port = process.env.PORT", false),
+        ] {
+            let language = Language::from_path(Path::new(file)).unwrap();
+            assert_eq!(mentions_variable(code, language), is_mentioned, "{code}");
+        }
+    }
 }
