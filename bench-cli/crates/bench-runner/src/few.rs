@@ -1,7 +1,7 @@
-//! Stable sorts for short lists, and for those that are sorted once in a command.
+//! Stable sorts for short lists, and for those that are sorted once in a run.
 //!
 //! The standard library compiles its sort again for each closure, which was a seventh of the code of bench-sweep. These methods share
-//! one copy of it, and compare through a pointer. Use `sort_by` for what grows with the messages of a run.
+//! one copy of it, and compare through a pointer. Use `sort_by` in code that runs for each message.
 
 use std::cmp::Ordering;
 

@@ -130,7 +130,7 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
             None => ("never-answered", first_timeout),
         };
     let mut shown: Vec<&Silence> = silences.iter().collect();
-    shown.sort_few_by_key(|one| one.last_reply.unwrap_or(u32::MAX));
+    shown.sort_few_by_key(|silence| silence.last_reply.unwrap_or(u32::MAX));
     let witness = |index: u32| {
         let event = history.event(index);
         let value = history::file::value(history, &history.event(event.invocation).value, SHOWN);

@@ -69,8 +69,11 @@ impl Examined {
         }
         let broke = findings.iter().find(|finding| finding.cause == Cause::BrokeAfterRun);
         causes.extend(broke.map(|finding| format!("Then, {}.", finding.sentence)));
-        counterexamples
-            .sort_few_by_key(|one| (one.claim() != Claim::WrongValue, one.claim() != Claim::Stuck));
+        counterexamples.sort_few_by_key(|counterexample| match counterexample.claim() {
+            Claim::WrongValue => 0,
+            Claim::Stuck => 1,
+            _ => 2,
+        });
         let diagnosis = diagnosis::diagnose(history, &report, &nodes);
         let is_busy = findings.has(&Cause::BusyMachine) && stats.lateness.can_time_out_clients();
         let is_after_pause =

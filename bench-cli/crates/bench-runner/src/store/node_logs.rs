@@ -14,7 +14,7 @@ pub(crate) fn names(directory: &Path) -> Vec<String> {
     let name = |file: PathBuf| Some(file.file_name()?.to_str()?.strip_suffix(".log")?.to_owned());
     let mut names: Vec<String> =
         listing::paths(&directory.join(FOLDER)).into_iter().filter_map(name).collect();
-    names.sort_few_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+    names.sort_few_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     names
 }
 

@@ -108,7 +108,7 @@ impl<'a> Parity<'a> {
         }
         // Keep the metrics of each configuration together.
         let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
-        ratios.sort_few_by_key(|one| (name(one.configuration), one.configuration.run.batch_timeout));
+        ratios.sort_few_by_key(|ratio| (name(ratio.configuration), ratio.configuration.run.batch_timeout));
         Parity { ratios, tolerance }
     }
 

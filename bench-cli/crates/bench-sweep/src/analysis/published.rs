@@ -45,7 +45,8 @@ fn all() -> Vec<Published> {
 pub fn best_known() -> Vec<Published> {
     let mut all = all();
     all.retain(|one| one.scope == "servers");
-    all.sort_few_by_key(|one| (one.name.clone(), one.by != "us", one.engine != EngineKind::Maelstrom.name()));
+    // Of several measurements of a solution, the first is kept: ours, and then one under Maelstrom.
+    all.sort_few_by_key(|row| (row.name.clone(), row.by != "us", row.engine != EngineKind::Maelstrom.name()));
     all.dedup_by(|later, earlier| later.name == earlier.name);
     all
 }
