@@ -23,6 +23,7 @@ pub mod examples;
 pub mod gate;
 pub mod model;
 pub mod preflight;
+mod recent;
 pub mod record;
 pub mod spec;
 pub mod stats;

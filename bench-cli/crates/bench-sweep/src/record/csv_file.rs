@@ -12,6 +12,7 @@ use super::parameter_columns::ParameterColumns;
 use super::table::Table;
 use super::table_file::TableFile;
 use super::{RunRecord, columns, layout};
+use crate::recent;
 
 /// A `sweep.csv` that is open for appending and locked against other sweeps.
 #[derive(Debug)]
@@ -124,7 +125,7 @@ fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
 }
 
 /// The rows of a `sweep.csv`, and whether its last line was only partly written.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Rows {
     /// The complete rows, in the file's order.
     pub records: Vec<RunRecord>,
@@ -147,7 +148,7 @@ impl Rows {
 /// If the file cannot be read, is not a `sweep.csv`, or has a line that is not a row; the message names the
 /// line.
 pub fn read(path: &Path) -> anyhow::Result<Rows> {
-    parse(&read_text(path)?).with_context(|| unreadable(path))
+    recent::parsed(&read_text(path)?, parse).with_context(|| unreadable(path))
 }
 
 /// Reads and validates a `sweep.csv` like [`CsvFile::open`], without locking or modifying it.
@@ -162,7 +163,7 @@ fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
     if is_torn_header(text) {
         return Ok(Rows { torn_line: (!text.is_empty()).then_some(1), ..Rows::default() });
     }
-    let rows = parse(text).with_context(|| unreadable(path))?;
+    let rows = recent::parsed(text, parse).with_context(|| unreadable(path))?;
     let parameters = rows.parameters();
     let lost = rows.more.iter().find(|name| parameters.names().all(|own| own != **name));
     // Refuse a file with unknown columns only if it has rows. Without rows, no data can be lost.

@@ -5,7 +5,7 @@ use super::table::{Row, Table};
 use super::{RunRecord, parameter_columns};
 
 /// The lines of a table of runs. `T` holds the columns that `sweep.csv` does not have.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Lines<T> {
     pub(super) rows: Vec<(RunRecord, T)>,
     /// The number of a partly written last line.

@@ -18,13 +18,14 @@ use super::parameter_columns::ParameterColumns;
 use super::table::Table;
 use super::table_file::TableFile;
 use super::{RunRecord, columns};
+use crate::recent;
 use crate::spec::RunSpec;
 
 /// The columns without which a row cannot be matched with its run.
 const REQUIRED: [&str; 3] = ["engine", "batch_timeout_ms", "repetition"];
 
 /// The figures that a side table has of one run.
-pub(super) trait SideRow: Sized {
+pub(super) trait SideRow: Clone + 'static {
     const FILE: &'static str;
     /// A column by which the file is recognised.
     const MARK: &'static str;
@@ -222,6 +223,10 @@ fn find<R: SideRow>(text: &str) -> Result<Option<Table<'_>>, String> {
 }
 
 fn parse<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
+    recent::parsed(text, parse_lines::<R>)
+}
+
+fn parse_lines<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
     let Some(table) = find::<R>(text)? else { return Ok(Lines::default()) };
     let own: Vec<String> = R::columns().into_iter().chain(REQUIRED.map(str::to_owned)).collect();
     // A row that is cut within its last field is not repeated, as one of `sweep.csv` is, so a guess that it may be

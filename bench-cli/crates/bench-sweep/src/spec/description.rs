@@ -24,6 +24,7 @@ use toml::Spanned;
 
 use super::file::{NodeTable, SpecFile};
 use super::{Parameter, RunSpec, SweepSpec};
+use crate::recent;
 
 /// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level key `start_date`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,6 +139,12 @@ impl Description {
     /// # Errors
     /// If the file is unreadable or invalid; a parse error names the line.
     pub fn read(path: &Path) -> anyhow::Result<Description> {
+        let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        recent::parsed(&text, Description::from_toml)
+            .with_context(|| format!("{} does not describe a sweep", path.display()))
+    }
+
+    fn from_toml(text: &str) -> Result<Description, toml::de::Error> {
         #[derive(Default, Deserialize)]
         #[serde(default)]
         struct Rest {
@@ -145,10 +152,8 @@ impl Description {
             start_date: Option<StartDate>,
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
-        let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        let invalid = || format!("{} does not describe a sweep", path.display());
-        let file = SpecFile::from_toml(&text).with_context(invalid)?;
-        let Rest { build, start_date, parameters } = toml::from_str(&text).with_context(invalid)?;
+        let file = SpecFile::from_toml(text)?;
+        let Rest { build, start_date, parameters } = toml::from_str(text)?;
         let build = Build { start_date: start_date.or(Some(StartDate::UNDATED)), ..build };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
         names.sort_few_by_key(|name| name.span().start);
