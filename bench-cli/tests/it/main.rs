@@ -47,3 +47,4 @@ mod sweep;
 mod test;
 mod tune;
 mod tune_node;
+mod typed_tables;
