@@ -2,6 +2,8 @@
 
 pub mod browser;
 pub mod built;
+mod once;
+pub mod scripts;
 mod skip;
 pub mod tool;
 

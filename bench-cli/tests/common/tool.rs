@@ -30,8 +30,8 @@ pub enum Tool {
 pub fn has(tool: Tool) -> bool {
     let (needs, probe): (&str, &str) = match tool {
         Tool::Python => ("Python (apt install python3)", "python3 --version"),
-        Tool::Pandas => ("pandas (pip install pandas)", "python3 -c 'import pandas'"),
-        Tool::Statsmodels => ("statsmodels (pip install statsmodels)", "python3 -c 'import statsmodels'"),
+        Tool::Pandas => ("pandas (pip install pandas)", &finds_module("pandas")),
+        Tool::Statsmodels => ("statsmodels (pip install statsmodels)", &finds_module("statsmodels")),
         Tool::Go => ("Go (apt install golang-go)", "go version"),
         Tool::Node => ("Node.js (apt install nodejs)", "node --version"),
         Tool::CCompiler => ("a C compiler (apt install gcc)", "cc --version"),
@@ -56,4 +56,9 @@ pub fn has(tool: Tool) -> bool {
     };
     let output = Command::new("sh").args(["-c", probe]).stdin(Stdio::null()).output();
     require(needs, output.is_ok_and(|output| output.status.success()))
+}
+
+/// Returns a command that succeeds if Python has `module`. Importing pandas would take a second.
+fn finds_module(module: &str) -> String {
+    format!("python3 -c 'import importlib.util; assert importlib.util.find_spec({module:?})'")
 }

@@ -5,17 +5,32 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
+use crate::common::built::edited_go_program;
+use crate::common::scripts::shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, kill, records};
 use crate::source::says;
 
-const NODE: &str = "--source . --vary flushEvery --engine simulated --seed 1 --rate 50 --time-limit 4 --recovery 4 --out out";
+const NODE: &str =
+    "--source . --vary FLUSH_MS --engine simulated --seed 1 --rate 50 --time-limit 4 --recovery 4 --out out";
 
-/// Copies `flood.go`, with one replacement.
-fn flood(old: &str, new: &str) -> Place {
+/// The edit after which `flood.go` loses what a partition drops.
+const NO_RESENDING: (&str, &str) = ("resends = true", "resends = false");
+
+/// Returns a place with the source of `flood.go`.
+fn flood_in_go() -> Place {
     let place = Place::new();
-    let code = fs::read_to_string(fixture_node("source/flood.go")).unwrap();
-    fs::write(place.path("main.go"), code.replace(old, new)).unwrap();
+    fs::copy(fixture_node("source/flood.go"), place.path("main.go")).unwrap();
+    place
+}
+
+/// Returns a place with a script that has the timeout of `flood.go`, which is built only once.
+fn flood(edits: &[(&str, &str)]) -> Place {
+    let from_argument =
+        ("const flushEvery = 120 * time.Millisecond", "var flushEvery, _ = time.ParseDuration(os.Args[1])");
+    let node = edited_go_program(&fixture_node("source/flood.go"), &[&[from_argument], edits].concat());
+    let place = Place::new();
+    shell_node(&place.path("flood.sh"), "FLUSH_MS=120", &node, "${FLUSH_MS}ms");
     place
 }
 
@@ -28,7 +43,7 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
     if !has(Tool::Go) {
         return;
     }
-    let place = flood("", "");
+    let place = flood(&[]);
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2");
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
     let (status, said) = interrupt_at(&place, &sweep, "The other runs are for the plots");
@@ -50,7 +65,7 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
             .lines()
             .any(|row| row.contains(&format!("| {ms} |")) && row.ends_with("passed ★ |"))
     );
-    assert!(read("best.patch").contains(&format!("+const flushEvery = {ms} * time")));
+    assert!(read("best.patch").contains(&format!("+FLUSH_MS={ms}\n")));
     assert_eq!(read("best.patch"), first_patch);
     assert_eq!(records(&place.path("out")).len(), 14);
     assert!(read("summary.md").contains(answer) && read("report.html").contains("git apply out/best.patch"));
@@ -69,7 +84,7 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
         "git apply out/answer/patches/batch_timeout-500ms.patch",
     );
     says(&place, "plot out --max-latency 750ms", 0, "git apply out/best.patch");
-    assert!(read("best.patch").contains("+const flushEvery = 500 * time"));
+    assert!(read("best.patch").contains("+FLUSH_MS=500\n"));
 
     for own_file in ["best-old.patch", "answer/notes.md"] {
         fs::write(place.path("out").join(own_file), "mine").unwrap();
@@ -84,7 +99,7 @@ fn no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
     if !has(Tool::Go) {
         return;
     }
-    let place = flood("resends = true", "resends = false");
+    let place = flood(&[NO_RESENDING]);
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 50");
     let said = says(&place, &sweep, 0, "with partitions it loses values");
     assert!(
@@ -100,7 +115,7 @@ fn too_many_hops_lead_to_another_topology_that_passes() {
     if !has(Tool::Go) {
         return;
     }
-    let place = flood("resends = true", "resends = false");
+    let place = flood(&[NO_RESENDING]);
     let sweep =
         format!("sweep {NODE} --node-count 7 --topology line --batch-timeout 120 --max-latency 400ms");
     let said = says(&place, &sweep, 0, "no timeout can pass");
@@ -132,14 +147,17 @@ fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
     if !has(Tool::Go) {
         return;
     }
-    let place = flood("", "");
-    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2 --no-plots")
-        .replace("--vary flushEvery ", "");
-    for sign in ["building: go build", "[1/", "search: try", "check: 1", "The other runs"] {
-        let (status, said) = interrupt_at(&place, &sweep, sign);
+    let place = flood(&[]);
+    let sweep =
+        format!("sweep {NODE} --node-count 2 --limit 3e --runs 2 --no-plots").replace("--vary FLUSH_MS ", "");
+    let in_go = flood_in_go();
+    let later_phases = ["[1/", "search: try", "check: 1", "The other runs"].map(|sign| (&place, sign));
+    for (place, sign) in [(&in_go, "building: go build")].into_iter().chain(later_phases) {
+        let (status, said) = interrupt_at(place, &sweep, sign);
         assert!(status == Some(130) && said.contains("interrupted"), "{sign}: {status:?}\n{said}");
         assert!(said.contains("to resume") || !place.path("out/sweep.csv").exists(), "{sign}: {said}");
     }
+    interrupt_at(&in_go, &sweep, "[1/");
     assert!(!says(&place, &sweep, 0, "git apply out/best.patch").contains("unfinished"));
 }
 
@@ -148,7 +166,7 @@ fn answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
     if !has(Tool::Go) {
         return;
     }
-    let place = flood("", "");
+    let place = flood(&[]);
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --no-plots");
     let said = says(&place, &format!("{sweep} --answer-only --fail-if unmet"), 0, "git apply out/best.patch");
     assert!(!said.contains("unfinished"), "{said}");

@@ -5,17 +5,19 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
+use crate::common::built::edited_go_program;
+use crate::common::scripts::shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, records, stdout};
 use crate::source::says;
 
 const SMALL: &str = "--engine simulated --seed 1 --rate 30 --time-limit 2 --recovery 3 --no-plots --runs 2";
 
-/// Copies `forward.go`, with one replacement.
-fn forwarder(old: &str, new: &str) -> Place {
+/// Returns a place with a script that starts `forward.go`, which is built only once.
+fn forwarder(edits: &[(&str, &str)]) -> Place {
     let place = Place::new();
-    let code = fs::read_to_string(fixture_node("source/forward.go")).unwrap();
-    fs::write(place.path("main.go"), code.replace(old, new)).unwrap();
+    let node = edited_go_program(&fixture_node("source/forward.go"), edits);
+    shell_node(&place.path("forward.sh"), "", &node, "");
     place
 }
 
@@ -31,7 +33,7 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     if !has(Tool::Go) {
         return;
     }
-    let place = forwarder("", "");
+    let place = forwarder(&[]);
     let limits = "--max-msgs-per-op 2 --max-latency 2s --batch-timeout 200,300";
     let sweep = format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
     let said = says(&place, &sweep, 3, "no batch timeout");
@@ -90,7 +92,7 @@ fn the_line_of_a_forecast_has_three_timeouts() {
     if !has(Tool::Go) {
         return;
     }
-    let place = forwarder("", "");
+    let place = forwarder(&[]);
     let limits = "--max-msgs-per-op 0.45 --max-latency 180ms";
     let sweep = format!("sweep --source . {SMALL} --node-count 2 {limits} --out out");
     says(&place, &sweep, 0, "if your node batched");
@@ -107,7 +109,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
         return;
     }
     let sweep = |flags: &str| format!("sweep --source . {SMALL} --out out --force {flags}");
-    let place = forwarder("", "");
+    let place = forwarder(&[]);
     let passing = says(&place, &sweep("--node-count 2 --max-msgs-per-op 9"), 0, "--spec out --batcher");
     assert_says(&passing, &["as it is written, the node passes", "To see what batching would save"]);
     let far = "--node-count 9 --latency 300 --recovery 3 --max-msgs-per-op 1 --max-latency 500ms";
@@ -121,7 +123,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
     let short = says(&place, &sweep("--node-count 9 --latency 300 --limit 3d"), 0, "--time-limit 20");
     assert!(!short.contains("It needs") && !short.contains("tree4"), "{short}");
 
-    let lossy = forwarder("peer != request.Src", "peer != request.Src && value%7 != 3");
+    let lossy = forwarder(&[("peer != request.Src", "peer != request.Src && value%7 != 3")]);
     let lost =
         says(&lossy, &sweep("--node-count 3 --max-msgs-per-op 0.1"), 1, "as it is written, the node fails");
     let flags = lost.lines().find_map(|line| line.split_once("bench-cli test ")).unwrap().1;
@@ -137,6 +139,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
 fn a_retry_timer_is_varied_like_any_other() {
     let place = Place::new();
     fs::copy(fixture_node("source/retry.py"), place.path("node.py")).unwrap();
+    fs::copy(fixture_node("lib/quick_json.py"), place.path("quick_json.py")).unwrap();
     let sweep =
         format!("sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out");
     let said = says(&place, &sweep, 0, "git apply");

@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::{Command, Output};
 
+use crate::common::built::go_program;
+use crate::common::scripts::shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{
     Place, called, example_node, records, repository, small_sweep, stderr, stdout, write_csv,
@@ -92,14 +94,13 @@ fn workflow_steps() -> Vec<String> {
 fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
     const SMALL: &str = "--engine simulated --seed 1 --node-count 2 --time-limit 4s --recovery 2s --rate 40 \
         --label my-node --batch-timeout 200,400 --repetitions 3 --jobs 1 --keep none --no-plots";
-    const WAIT: &str = "time.After(n.batchTimeout)";
     if !has(Tool::Go) {
         return;
     }
-    let node = fs::read_to_string(example_node("broadcast.go")).unwrap();
+    let node = go_program(&example_node("broadcast.go"));
     let flags = std::env::var("WORKFLOW_SWEEP").unwrap_or_else(|_| SMALL.to_owned());
     let steps = workflow_steps();
-    assert!(steps.len() == 4 && node.contains(WAIT), "{steps:?}");
+    assert_eq!(steps.len(), 4, "{steps:?}");
     let place = Place::new();
     let shell = |script: &str| {
         let git = "git() { command git -c user.name=n -c user.email=n@example.org \"$@\"; }";
@@ -109,33 +110,30 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
         bash.env("GITHUB_STEP_SUMMARY", "summary.md").output().unwrap()
     };
     fs::create_dir(place.path("repo")).unwrap();
-    fs::write(place.path("repo/main.go"), &node).unwrap();
-    fs::write(place.path("repo/go.mod"), "module example.org/node\n\ngo 1.19\n").unwrap();
+    let wait_for = |lines: &str| {
+        let lines = format!("GIVEN=$BATCH_TIMEOUT_MS\n{lines}");
+        shell_node(&place.path("repo/node.sh"), &lines, &node, "--batch-timeout ${WAIT_MS}ms");
+    };
+    wait_for("WAIT_MS=$GIVEN");
     assert_ends(
         &shell("git init -q; git add .; git commit -qm base; git commit -qm change --allow-empty"),
         0,
         "",
     );
     assert_ends(&shell(&steps[0]), 0, "");
-    let crash =
-        "func() <-chan time.Time { if n.batchTimeout == 400*time.Millisecond { panic(1) }; return WAIT }()";
-    for (wait, statuses, said) in [
-        ("time.NewTimer(n.batchTimeout).C", [0, 0], "**passed: messages and latency are no worse "),
-        ("time.After(2 * n.batchTimeout)", [0, 3], "**FAILED, since my-node is worse: "),
-        (&crash.replace("WAIT", WAIT), [1, 3], "**FAILED, since my-node at 400 ms failed in "),
+    for (lines, statuses, said) in [
+        ("WAIT_MS=$((GIVEN))", [0, 0], "**passed: messages and latency are no worse "),
+        ("WAIT_MS=$((2 * GIVEN))", [0, 3], "**FAILED, since my-node is worse: "),
         (
-            "time.After(1500 * time.Millisecond)",
-            [0, 4],
-            "**undecided: base reads its batch timeout, but change has ",
+            "WAIT_MS=$GIVEN\n[ $WAIT_MS != 400 ] || exit 2",
+            [1, 3],
+            "**FAILED, since my-node at 400 ms failed in ",
         ),
+        ("WAIT_MS=1500", [0, 4], "**undecided: base reads its batch timeout, but change has "),
         // The sweep ends early, since the node ignores the timeout, and has no constant in its place.
-        (
-            "time.After(time.Duration(len(os.Args) * (3 << 26)))",
-            [0, 4],
-            "**undecided: change is unfinished: ",
-        ),
+        ("WAIT_MS=$((0xc9))", [0, 4], "**undecided: change is unfinished: "),
     ] {
-        fs::write(place.path("repo/main.go"), node.replace(WAIT, wait)).unwrap();
+        wait_for(lines);
         assert_ends(&shell("rm -rf results/change summary.md"), 0, "");
         assert_ends(&shell(&steps[1]), statuses[0], "");
         assert_ends(&shell(&steps[2]), statuses[1], "");

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Command, Output};
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, example_node, records, repository, stderr, stdout};
+use crate::common::{Place, fixture_node, records, repository, stderr, stdout};
 
 const SMALL: &str =
     "--engine simulated --seed 1 --node-count 2 --rate 30 --time-limit 2 --recovery 2 --runs 2";
@@ -27,19 +27,11 @@ pub fn says(place: &Place, command: &str, status: i32, expected: &str) -> String
     said
 }
 
-/// The example node, with its batch timeout and a retry timeout in a module.
+/// A node with its batch timeout and a retry timeout in a module.
 pub fn python_node() -> Place {
     let place = Place::new();
-    let node = fs::read_to_string(example_node("batching.py")).unwrap();
-    let own = |line: &&str| {
-        !line.starts_with("WINDOW =") && !line.starts_with("RESEND_AFTER =") && !line.contains("BATCH_")
-    };
-    let lines: Vec<&str> = node.lines().skip(5).filter(own).collect();
-    fs::write(
-        place.path("node.py"),
-        format!("from tuning import WINDOW, RESEND_AFTER\n{}\n", lines.join("\n")),
-    )
-    .unwrap();
+    fs::copy(fixture_node("source/batches.py"), place.path("node.py")).unwrap();
+    fs::copy(fixture_node("lib/quick_json.py"), place.path("quick_json.py")).unwrap();
     fs::write(place.path("tuning.py"), "RESEND_AFTER = 2.0\r\nWINDOW = 0.2\r\n").unwrap();
     place
 }
@@ -59,7 +51,7 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         messages.iter().copied().fold(0.0, f64::max) > 2.0 * messages.iter().copied().fold(9.0, f64::min),
         "{messages:?}"
     );
-    assert_eq!(fs::read_dir(place.0.path()).unwrap().count(), 3, "only the sweep is new");
+    assert_eq!(fs::read_dir(place.0.path()).unwrap().count(), 4, "only the sweep is new");
 
     assert!(
         Command::new("git")

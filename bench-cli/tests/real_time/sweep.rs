@@ -173,7 +173,7 @@ fn paces(size: &str) -> [(f64, usize); 2] {
 #[test]
 fn the_cost_of_a_run_decides_how_many_run_in_parallel() {
     if has(Tool::Python) {
-        let [cheap, busy] = paces("--node-count 1 --time-limit 1s");
+        let [cheap, busy] = paces("--node-count 1 --time-limit 1s --skip-preflight");
         assert!(cheap.0 < busy.0 && cheap.1 >= busy.1, "{cheap:?} {busy:?}");
     }
 }

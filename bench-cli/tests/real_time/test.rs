@@ -14,8 +14,9 @@ use bench_harness::edn::Value;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
+use crate::common::scripts::misbehaving_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, built_node, copy_program, fixture_node, fixtures, is_gone_soon, program};
+use crate::common::{bench_cli, built_node, fixture_node, fixtures, is_gone_soon, program};
 
 /// A running test and its temporary working directory.
 struct Started {
@@ -26,7 +27,7 @@ struct Started {
 fn start(manner: &str, flags: &[&str]) -> Started {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let bin = directory.path().join(format!("{manner}.py"));
-    copy_program(&fixtures().join("nodes/node.py"), &bin);
+    misbehaving_node(&bin);
     start_bin(directory, &bin, 3, flags)
 }
 

@@ -1,6 +1,9 @@
 //! Programs that wait in all the ways that there are.
 #![cfg(simulated)]
 
+#[path = "../../../tests/common/once.rs"]
+mod once;
+
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::PathBuf;
 use std::process::Command;
@@ -12,11 +15,11 @@ const MS: u64 = 1_000_000;
 
 /// The program of `waits.c`.
 static WAITS: LazyLock<PathBuf> = LazyLock::new(|| {
-    let program = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("waits-{}", std::process::id()));
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/waits.c");
-    let built = Command::new("cc").args(["-O2", "-pthread", source, "-o"]).arg(&program).status();
-    assert!(built.expect("a C compiler").success());
-    program
+    once::built_once("waits", include_str!("waits.c"), |program| {
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/waits.c");
+        let built = Command::new("cc").args(["-O2", "-pthread", source, "-o"]).arg(program).status();
+        assert!(built.expect("a C compiler").success());
+    })
 });
 
 fn start(way: &str, seed: u64) -> Program {

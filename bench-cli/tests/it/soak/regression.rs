@@ -16,7 +16,7 @@ fn build(folder: &Path, old: &str, new: &str) {
     build_fixture("workloads/shared_state.go", folder, old, new);
 }
 
-pub(super) fn build_fixture(name: &str, folder: &Path, old: &str, new: &str) {
+fn build_fixture(name: &str, folder: &Path, old: &str, new: &str) {
     let source = fs::read_to_string(fixture_node(name)).unwrap();
     assert!(source.contains(old));
     fs::write(folder.join("main.go"), source.replacen(old, new, 1)).unwrap();

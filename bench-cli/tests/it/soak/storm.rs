@@ -1,24 +1,36 @@
-//! Nodes that never stop sending.
+//! Nodes that send far more than their requests and timers explain.
 #![cfg(simulated)]
 
-use super::regression::build_fixture;
-use super::search::soak;
+use super::search::{run, soak};
+use crate::common::built::go_program;
+use crate::common::fixture_node;
 use crate::common::tool::{Tool, has};
 
+const STORM: &str = "Do they reply to replies";
+
+#[test]
+fn nodes_that_reply_to_replies_are_stopped_though_the_network_takes_no_time() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let node = go_program(&fixture_node("workloads/faulty.go"));
+    let test = "test -q -w broadcast --node-count 2 --rate 20 --latency 0 --seed 0 --node-args storm --bin";
+    let words: Vec<&str> = test.split(' ').chain(node.to_str()).collect();
+    let (text, status) = run(&words, folder.path());
+    assert!(status == 253 && text.contains(STORM), "{text}");
+}
+
+/// A burst on a slow network is noticed before any of it is delivered, which would take most of the time.
 #[test]
 fn a_storm_fails_soak_with_its_files_and_its_command() {
     if !has(Tool::Go) {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
-    build_fixture("workloads/faulty.go", folder, "", "");
-    let flags =
-        "-w broadcast --node-count 2 --nemesis none --latency 0 --runs 1 --for 1s --shrink-runs 4 -- storm";
-    let (text, status) = soak(&folder.join("node"), flags, folder);
-    assert!(
-        status == 1 && text.contains("Do they reply to replies") && text.contains(" --replay "),
-        "{text}"
-    );
-    assert!(folder.join("store/latest/findings.json").exists());
+    let node = go_program(&fixture_node("workloads/faulty.go"));
+    let flags = "-w broadcast --node-count 2 --nemesis none --latency 1000 --runs 1 --for 1s --shrink-runs 4 -- burst";
+    let (text, status) = soak(&node, flags, folder.path());
+    assert!(status == 1 && text.contains(STORM) && text.contains(" --replay "), "{text}");
+    assert!(folder.path().join("store/latest/findings.json").exists());
 }

@@ -5,14 +5,19 @@ use std::process::Command;
 
 use bench_test::options::value::Value;
 
+use crate::common::scripts::shell_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixtures, program, stderr, stdout};
+use crate::common::{Place, built_node, fixtures, program, stderr, stdout};
 
-/// Builds a sweep of short runs of `gossip.py`. The seed is fixed because one run in a thousand has no
-/// broadcast among its ten operations.
+/// Builds a sweep of short runs of a node without a batch timeout, whose second argument is its period in milliseconds.
+/// The seed is fixed because one run in a thousand has no broadcast among its ten operations.
 fn gossip(place: &Place, args: &[&str]) -> Command {
+    let node = place.path("gossip");
+    if !node.exists() {
+        shell_node(&node, "", &built_node(), "--batch-timeout ${2:-100}ms");
+    }
     let mut sweep = place.bench(&["sweep", "--out", "out", "--engine", "embedded", "--bin"]);
-    sweep.arg(fixtures().join("nodes/gossip.py")).args(args);
+    sweep.arg(node).args(args);
     sweep.args(
         "--node-count 3 --time-limit 1s --recovery 1s --rate 10 --latency 10ms --seed 1".split_whitespace(),
     );
@@ -21,9 +26,6 @@ fn gossip(place: &Place, args: &[&str]) -> Command {
 
 #[test]
 fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
-    if !has(Tool::Python) {
-        return;
-    }
     let place = Place::new();
     let sweep = |fanout: &str, period: &str| {
         // The runs are too short to show that each parameter has an effect.
@@ -133,7 +135,8 @@ fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
         return;
     }
     let place = Place::new();
-    let mut sweep = gossip(&place, &["--repetitions", "1", "--jobs", "8", "--label", "my node"]);
+    let mut sweep =
+        gossip(&place, &["--repetitions", "1", "--jobs", "8", "--skip-preflight", "--label", "my node"]);
     sweep.args(["--param", "fanout=1,2", "--param", "period=50ms,0.1s", "--param", "mode=push"]);
     sweep.args(["--node-args", "{fanout} {period_ms} 500", "--node-env", "MODE={mode}"]);
     let output = sweep.output().unwrap();

@@ -2,13 +2,13 @@
 
 use std::thread;
 
+use crate::common::scripts::python_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench, program, stderr, stdout};
+use crate::common::{bench, stderr, stdout};
 
 /// A single node for `broadcast`, and for `kafka` without `list_committed_offsets`.
 /// `MANNER` is replaced by the way in which it answers.
-const NODE: &str = r#"#!/usr/bin/env python3
-import json, sys
+const NODE: &str = r#"
 values, logs = [], {}
 for line in sys.stdin:
     request = json.loads(line)
@@ -43,7 +43,7 @@ const SWEEP: &str = "sweep --engine simulated --node-count 1 --time-limit 2 --ra
 /// Returns the exit status and the words of each command.
 fn run<const N: usize>(manner: &str, commands: [&str; N]) -> [(Option<i32>, String); N] {
     let folder = tempfile::tempdir().unwrap();
-    program(&folder.path().join("node"), &NODE.replace("MANNER", &format!("{manner:?}")));
+    python_node(&folder.path().join("node"), &NODE.replace("MANNER", &format!("{manner:?}")));
     commands.map(|command| {
         let output = bench(folder.path(), command);
         let text = stdout(&output) + &stderr(&output);

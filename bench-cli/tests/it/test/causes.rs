@@ -6,7 +6,7 @@ use bench_test::causes::{Causes, Habit};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, stdout};
 
-const RUN: &str = "test -w broadcast --seed 1 --node-count 3 --rate 40 --time-limit 3 --recovery 3 --latency 100 --no-plots -q";
+const RUN: &str = "test -w broadcast --seed 1 --node-count 3 --rate 40 --time-limit 2 --recovery 2 --latency 100 --no-plots -q";
 
 /// Returns the habits that a run of `habits.py` proves, and what `test` has printed.
 fn run(habit: &str, flags: &str) -> (Vec<Habit>, String) {
@@ -60,7 +60,8 @@ fn an_odd_but_correct_node_gets_none() {
         return;
     }
     for node in ["ring", "state", "batches", "sleepy", "thrice", "patient"] {
-        let (habits, said) = run(node, "--max-msgs-per-op 0.01 --max-latency 1ms");
+        let (habits, said) =
+            run(node, "--time-limit 3 --recovery 3 --max-msgs-per-op 0.01 --max-latency 1ms");
         assert!(habits.is_empty() && said.contains("failed"), "{node}: {habits:?}\n{said}");
     }
 }

@@ -10,6 +10,7 @@ use bench_test::options::engine::ClockKind;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
+use crate::common::scripts::python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, stderr, stdout};
 
@@ -18,8 +19,7 @@ use crate::common::{Place, called, program, stderr, stdout};
 fn place_with_node(on_echo: &str) -> Option<Place> {
     let place = has(Tool::Python).then(Place::new)?;
     let text = format!(
-        "#!/usr/bin/env python3
-import json, os, select, sys
+        "import os, select
 here = os.path.dirname(sys.argv[0])
 def compute():
     # Only in simulated time, which keeps the run in real time cheap.
@@ -41,7 +41,7 @@ for line in map(json.loads, sys.stdin):
     print(json.dumps({{'src': line['dest'], 'dest': line['src'], 'body': body}}), flush=True)
 "
     );
-    program(&place.path("node.py"), &text);
+    python_node(&place.path("node.py"), &text);
     Some(place)
 }
 
@@ -172,6 +172,8 @@ fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
     let Some(place) = place_with_node("compute()") else { return };
     let said = stdout(&run(&place, "doctor --engine simulated -w echo --bin node.py"));
     assert!(said.contains("note  clock: this node runs in real time, since node n1 "), "{said}");
+    let (_server, connects) = server_and_client();
+    let Some(place) = place_with_node(&connects) else { return };
     let swept =
         run(&place, "sweep -w echo --bin node.py --node-count 2 --time-limit 1s --batch-timeout 1 --runs 1");
     assert!(stderr(&swept).starts_with("node: node.py\nengine: embedded ("), "{}", stderr(&swept));

@@ -12,8 +12,9 @@ use bench_harness::edn;
 use bench_harness::edn::Value;
 use tempfile::TempDir;
 
+use crate::common::scripts::misbehaving_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, copy_program, fixtures};
+use crate::common::{bench_cli, fixtures};
 
 /// Each recorded run, and a text that bench-cli must print for it.
 const CASES: &[(&str, &str)] = &[
@@ -48,7 +49,7 @@ fn arguments(case: &str, directory: &Path) -> Vec<String> {
         let Some(name) = word.strip_prefix("/home/user/") else { return word.to_owned() };
         let path = directory.join(Path::new(name).file_name().expect("a file name"));
         if name.ends_with(".py") {
-            copy_program(&fixtures().join("nodes/node.py"), &path);
+            misbehaving_node(&path);
         } else if name.ends_with(".txt") {
             fs::write(&path, "no program").expect("a written file");
         }

@@ -6,9 +6,10 @@ use bench_harness::edn;
 use bench_harness::edn::Value;
 use tempfile::TempDir;
 
+use crate::common::scripts::python_node;
 use crate::common::start_test_with_plots;
 use crate::common::tool::{Tool, has};
-use crate::common::{fixture_node, program, start, start_test, stdout};
+use crate::common::{fixture_node, start, start_test, stdout};
 
 fn results(folder: &TempDir) -> Value {
     let text = fs::read_to_string(folder.path().join("store/latest/results.edn")).expect("results");
@@ -50,8 +51,7 @@ fn services_answer_real_nodes_also_through_partitions() {
 }
 
 /// An `echo` node with malformed output. Its argument selects the defect.
-const STRANGE: &str = r#"#!/usr/bin/env python3
-import json, sys
+const STRANGE: &str = r#"
 manner = sys.argv[1]
 for line in sys.stdin:
     request = json.loads(line)
@@ -78,7 +78,7 @@ fn malformed_output_is_explained_with_the_fix() {
     }
     let place = tempfile::tempdir().unwrap();
     let bin = place.path().join("strange");
-    program(&bin, STRANGE);
+    python_node(&bin, STRANGE);
     let bin = bin.display().to_string();
     let started = [
         ("no-newline-at-all", 255, r#"it wrote a message without a newline at its end: {"src": "n0", "#),

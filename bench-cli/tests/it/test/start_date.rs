@@ -3,12 +3,12 @@
 
 use std::fs;
 
+use crate::common::scripts::python_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, program, stderr, stdout};
+use crate::common::{Place, bench, stderr, stdout};
 
 /// An echo node that writes the year, and the variables of bench-cli that name a date, to its log.
-const NODE: &str = r#"#!/usr/bin/env python3
-import json, os, sys, time
+const NODE: &str = r#"import os, time
 print("year", time.gmtime().tm_year, [name for name in os.environ if "START_DATE" in name], file=sys.stderr, flush=True)
 for line in sys.stdin:
     m = json.loads(line); b = m["body"]
@@ -18,7 +18,7 @@ for line in sys.stdin:
 
 fn place() -> Place {
     let place = Place::new();
-    program(&place.path("node.py"), NODE);
+    python_node(&place.path("node.py"), NODE);
     place
 }
 

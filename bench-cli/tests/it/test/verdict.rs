@@ -9,12 +9,12 @@ use std::process::{Output, Stdio};
 use serde_json::Value as Json;
 
 use crate::cli::terminal::on_terminal;
+use crate::common::scripts::python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, called, fixtures, kill, program, stderr, stdout};
 
 /// Answers echo with the character whose code is in `SUFFIX` appended, and each read of a transaction with nil.
-const NODE: &str = r#"#!/usr/bin/env python3
-import json, os, sys
+const NODE: &str = r#"import os
 for line in sys.stdin:
     message = json.loads(line)
     body = message["body"]
@@ -35,7 +35,7 @@ fn with_bundled_node() -> Place {
 
 fn with_python_node() -> Option<Place> {
     let place = has(Tool::Python).then(Place::new)?;
-    program(&place.path("node"), NODE);
+    python_node(&place.path("node"), NODE);
     Some(place)
 }
 

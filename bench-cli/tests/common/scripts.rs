@@ -1,0 +1,27 @@
+//! Nodes that start quickly. In a short run, starting or building a node takes longer than all else.
+
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use super::{copy_program, fixture_node, program};
+
+/// Writes a node in Python, which has the module `json` without importing it: that of `lib/quick_json.py`.
+pub fn python_node(path: &Path, code: &str) {
+    let library = fixture_node("lib");
+    let start = format!("import sys; sys.path.append({library:?}); import quick_json as json");
+    program(path, &format!("#!/usr/bin/env -S python3 -S\n{start}\n{code}"));
+}
+
+/// Writes a shell script that executes `lines`, and then `node` with the words of `arguments`.
+///
+/// As a `--source`, it is varied and patched like any other, but needs no build for each value.
+pub fn shell_node(path: &Path, lines: &str, node: &Path, arguments: &str) {
+    // `--source` takes a script for a node if it names a reply.
+    program(path, &format!("#!/bin/sh\n# Answers with init_ok.\n{lines}\nexec {node:?} {arguments}\n"));
+}
+
+/// Copies `node.py`, which misbehaves as the name of its file says, and links its library beside it.
+pub fn misbehaving_node(path: &Path) {
+    copy_program(&fixture_node("node.py"), path);
+    symlink(fixture_node("lib"), path.with_file_name("lib")).unwrap();
+}
