@@ -57,7 +57,7 @@ const FIXTURES: [(&str, &str); 21] = [
     ("workloads/echo.py", "-w echo --node-count 3 --rate 100"),
     ("workloads/ids.py", "-w unique-ids --node-count 3 --rate 100"),
     ("workloads/gset.py", "-w g-set --node-count 3 --rate 100 --latency 10"),
-    ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 100 --latency 10"),
+    ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 100 --latency 10 --node-args asyncio"),
     ("workloads/relay.py", "-w echo --node-count 3 --rate 10 --latency 10"),
 ];
 

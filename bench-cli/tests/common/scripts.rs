@@ -6,7 +6,7 @@ use std::path::Path;
 use super::{copy_program, fixture_node, program};
 
 /// Writes a node in Python, which has the module `json` without importing it: that of `lib/quick_json.py`.
-pub fn python_node(path: &Path, code: &str) {
+pub fn write_python_node(path: &Path, code: &str) {
     let library = fixture_node("lib");
     let start = format!("import sys; sys.path.append({library:?}); import quick_json as json");
     program(path, &format!("#!/usr/bin/env -S python3 -S\n{start}\n{code}"));
@@ -15,13 +15,13 @@ pub fn python_node(path: &Path, code: &str) {
 /// Writes a shell script that executes `lines`, and then `node` with the words of `arguments`.
 ///
 /// As a `--source`, it is varied and patched like any other, but needs no build for each value.
-pub fn shell_node(path: &Path, lines: &str, node: &Path, arguments: &str) {
+pub fn write_shell_node(path: &Path, lines: &str, node: &Path, arguments: &str) {
     // `--source` takes a script for a node if it names a reply.
     program(path, &format!("#!/bin/sh\n# Answers with init_ok.\n{lines}\nexec {node:?} {arguments}\n"));
 }
 
 /// Copies `node.py`, which misbehaves as the name of its file says, and links its library beside it.
-pub fn misbehaving_node(path: &Path) {
+pub fn copy_misbehaving_node(path: &Path) {
     copy_program(&fixture_node("node.py"), path);
     symlink(fixture_node("lib"), path.with_file_name("lib")).unwrap();
 }

@@ -6,7 +6,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
 use crate::common::built::edited_go_program;
-use crate::common::scripts::shell_node;
+use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, kill, records};
 use crate::source::says;
@@ -30,7 +30,7 @@ fn flood(edits: &[(&str, &str)]) -> Place {
         ("const flushEvery = 120 * time.Millisecond", "var flushEvery, _ = time.ParseDuration(os.Args[1])");
     let node = edited_go_program(&fixture_node("source/flood.go"), &[&[from_argument], edits].concat());
     let place = Place::new();
-    shell_node(&place.path("flood.sh"), "FLUSH_MS=120", &node, "${FLUSH_MS}ms");
+    write_shell_node(&place.path("flood.sh"), "FLUSH_MS=120", &node, "${FLUSH_MS}ms");
     place
 }
 
@@ -157,6 +157,7 @@ fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
         assert!(status == Some(130) && said.contains("interrupted"), "{sign}: {status:?}\n{said}");
         assert!(said.contains("to resume") || !place.path("out/sweep.csv").exists(), "{sign}: {said}");
     }
+    // The interrupted build does not keep the next command from its runs.
     interrupt_at(&in_go, &sweep, "[1/");
     assert!(!says(&place, &sweep, 0, "git apply out/best.patch").contains("unfinished"));
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use crate::common::built::edited_go_program;
-use crate::common::scripts::shell_node;
+use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, records, stdout};
 use crate::source::says;
@@ -17,7 +17,7 @@ const SMALL: &str = "--engine simulated --seed 1 --rate 30 --time-limit 2 --reco
 fn forwarder(edits: &[(&str, &str)]) -> Place {
     let place = Place::new();
     let node = edited_go_program(&fixture_node("source/forward.go"), edits);
-    shell_node(&place.path("forward.sh"), "", &node, "");
+    write_shell_node(&place.path("forward.sh"), "", &node, "");
     place
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Command, Output};
 
 use crate::common::built::go_program;
-use crate::common::scripts::shell_node;
+use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{
     Place, called, example_node, records, repository, small_sweep, stderr, stdout, write_csv,
@@ -110,11 +110,11 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
         bash.env("GITHUB_STEP_SUMMARY", "summary.md").output().unwrap()
     };
     fs::create_dir(place.path("repo")).unwrap();
-    let wait_for = |lines: &str| {
+    let edit_node = |lines: &str| {
         let lines = format!("GIVEN=$BATCH_TIMEOUT_MS\n{lines}");
-        shell_node(&place.path("repo/node.sh"), &lines, &node, "--batch-timeout ${WAIT_MS}ms");
+        write_shell_node(&place.path("repo/node.sh"), &lines, &node, "--batch-timeout ${WAIT_MS}ms");
     };
-    wait_for("WAIT_MS=$GIVEN");
+    edit_node("WAIT_MS=$GIVEN");
     assert_ends(
         &shell("git init -q; git add .; git commit -qm base; git commit -qm change --allow-empty"),
         0,
@@ -133,7 +133,7 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
         // The sweep ends early, since the node ignores the timeout, and has no constant in its place.
         ("WAIT_MS=$((0xc9))", [0, 4], "**undecided: change is unfinished: "),
     ] {
-        wait_for(lines);
+        edit_node(lines);
         assert_ends(&shell("rm -rf results/change summary.md"), 0, "");
         assert_ends(&shell(&steps[1]), statuses[0], "");
         assert_ends(&shell(&steps[2]), statuses[1], "");

@@ -8,7 +8,7 @@ use std::process::{Child, Output, Stdio};
 use bench_harness::history;
 use tempfile::TempDir;
 
-use crate::common::scripts::misbehaving_node;
+use crate::common::scripts::copy_misbehaving_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, built_node, fixtures};
 
@@ -49,7 +49,7 @@ fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
     let ours = built_node();
     let good = folder();
     let script = good.path().join("good.py");
-    misbehaving_node(&script);
+    copy_misbehaving_node(&script);
     let [batching, gossip] = ["batching.py", "gossip.py"].map(|name| fixtures().join("nodes").join(name));
     let kept: Vec<(TempDir, Child)> = ["hub", "direct", "tree"]
         .map(|strategy| {

@@ -14,7 +14,7 @@ use bench_harness::edn::Value;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::common::scripts::misbehaving_node;
+use crate::common::scripts::copy_misbehaving_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, built_node, fixture_node, fixtures, is_gone_soon, program};
 
@@ -27,7 +27,7 @@ struct Started {
 fn start(manner: &str, flags: &[&str]) -> Started {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let bin = directory.path().join(format!("{manner}.py"));
-    misbehaving_node(&bin);
+    copy_misbehaving_node(&bin);
     start_bin(directory, &bin, 3, flags)
 }
 

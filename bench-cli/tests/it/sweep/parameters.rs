@@ -5,7 +5,7 @@ use std::process::Command;
 
 use bench_test::options::value::Value;
 
-use crate::common::scripts::shell_node;
+use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, fixtures, program, stderr, stdout};
 
@@ -14,7 +14,7 @@ use crate::common::{Place, built_node, fixtures, program, stderr, stdout};
 fn gossip(place: &Place, args: &[&str]) -> Command {
     let node = place.path("gossip");
     if !node.exists() {
-        shell_node(&node, "", &built_node(), "--batch-timeout ${2:-100}ms");
+        write_shell_node(&node, "", &built_node(), "--batch-timeout ${2:-100}ms");
     }
     let mut sweep = place.bench(&["sweep", "--out", "out", "--engine", "embedded", "--bin"]);
     sweep.arg(node).args(args);

@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use crate::common::scripts::python_node;
+use crate::common::scripts::write_python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, stderr, stdout};
 
@@ -43,7 +43,7 @@ const SWEEP: &str = "sweep --engine simulated --node-count 1 --time-limit 2 --ra
 /// Returns the exit status and the words of each command.
 fn run<const N: usize>(manner: &str, commands: [&str; N]) -> [(Option<i32>, String); N] {
     let folder = tempfile::tempdir().unwrap();
-    python_node(&folder.path().join("node"), &NODE.replace("MANNER", &format!("{manner:?}")));
+    write_python_node(&folder.path().join("node"), &NODE.replace("MANNER", &format!("{manner:?}")));
     commands.map(|command| {
         let output = bench(folder.path(), command);
         let text = stdout(&output) + &stderr(&output);

@@ -10,7 +10,7 @@ use bench_test::options::engine::ClockKind;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
-use crate::common::scripts::python_node;
+use crate::common::scripts::write_python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, stderr, stdout};
 
@@ -41,7 +41,7 @@ for line in map(json.loads, sys.stdin):
     print(json.dumps({{'src': line['dest'], 'dest': line['src'], 'body': body}}), flush=True)
 "
     );
-    python_node(&place.path("node.py"), &text);
+    write_python_node(&place.path("node.py"), &text);
     Some(place)
 }
 

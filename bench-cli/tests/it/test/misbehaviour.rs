@@ -12,7 +12,7 @@ use bench_harness::edn;
 use bench_harness::edn::Value;
 use tempfile::TempDir;
 
-use crate::common::scripts::misbehaving_node;
+use crate::common::scripts::copy_misbehaving_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, fixtures};
 
@@ -49,7 +49,7 @@ fn arguments(case: &str, directory: &Path) -> Vec<String> {
         let Some(name) = word.strip_prefix("/home/user/") else { return word.to_owned() };
         let path = directory.join(Path::new(name).file_name().expect("a file name"));
         if name.ends_with(".py") {
-            misbehaving_node(&path);
+            copy_misbehaving_node(&path);
         } else if name.ends_with(".txt") {
             fs::write(&path, "no program").expect("a written file");
         }

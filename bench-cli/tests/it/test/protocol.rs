@@ -6,7 +6,7 @@ use bench_harness::edn;
 use bench_harness::edn::Value;
 use tempfile::TempDir;
 
-use crate::common::scripts::python_node;
+use crate::common::scripts::write_python_node;
 use crate::common::start_test_with_plots;
 use crate::common::tool::{Tool, has};
 use crate::common::{fixture_node, start, start_test, stdout};
@@ -78,7 +78,7 @@ fn malformed_output_is_explained_with_the_fix() {
     }
     let place = tempfile::tempdir().unwrap();
     let bin = place.path().join("strange");
-    python_node(&bin, STRANGE);
+    write_python_node(&bin, STRANGE);
     let bin = bin.display().to_string();
     let started = [
         ("no-newline-at-all", 255, r#"it wrote a message without a newline at its end: {"src": "n0", "#),

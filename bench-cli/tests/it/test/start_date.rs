@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use crate::common::scripts::python_node;
+use crate::common::scripts::write_python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, stderr, stdout};
 
@@ -18,7 +18,7 @@ for line in sys.stdin:
 
 fn place() -> Place {
     let place = Place::new();
-    python_node(&place.path("node.py"), NODE);
+    write_python_node(&place.path("node.py"), NODE);
     place
 }
 

@@ -9,7 +9,7 @@ use std::process::{Output, Stdio};
 use serde_json::Value as Json;
 
 use crate::cli::terminal::on_terminal;
-use crate::common::scripts::python_node;
+use crate::common::scripts::write_python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, called, fixtures, kill, program, stderr, stdout};
 
@@ -35,7 +35,7 @@ fn with_bundled_node() -> Place {
 
 fn with_python_node() -> Option<Place> {
     let place = has(Tool::Python).then(Place::new)?;
-    python_node(&place.path("node"), NODE);
+    write_python_node(&place.path("node"), NODE);
     Some(place)
 }
 
