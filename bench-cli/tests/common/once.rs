@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::path::{Path, PathBuf};
 
-/// Returns the program `name` for these `inputs`. Unless it exists, `build` must write it to the path that it gets.
+/// Returns the path of the program `name`. Calls `build` with an output path if none is cached for these `inputs`.
 ///
 /// The program is never written again, since that would replace it under the tests that are running it.
 pub fn built_once(name: &str, inputs: impl Hash, build: impl FnOnce(&Path)) -> PathBuf {

@@ -2,21 +2,19 @@
 #![cfg(simulated)]
 
 use std::fs;
-use std::process::Command;
 
 use bench_test::routes::{self, Cost};
 
+use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, built_node, fixture_node, stdout};
+use crate::common::{Place, bench, built_node, copy_program, fixture_node, stdout};
 
 const CHAIN: &str = "--node-count 6 --latency 150 --rate 10 --time-limit 6 --seed 1 --bin ./chain";
 
 fn chain() -> Option<Place> {
     has(Tool::Go).then(|| {
         let place = Place::new();
-        let mut build = Command::new("go");
-        build.args(["build", "-o", "chain"]).arg(fixture_node("workloads/chain.go"));
-        assert!(build.current_dir(&place.0).status().unwrap().success());
+        copy_program(&go_program(&fixture_node("workloads/chain.go")), &place.path("chain"));
         place
     })
 }

@@ -1,4 +1,6 @@
-//! Any table that a person may type is read exactly, or refused. Among the unit tests, the reader would be unoptimised.
+//! Any table that a person may type is read exactly, or refused.
+//!
+//! This is an integration test because unit tests are compiled without optimisation.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -96,7 +98,6 @@ prop_compose! {
     }
 }
 
-/// Generates the runs of one design.
 fn with_marks_swapped(character: char) -> char {
     match character {
         '.' => ',',
@@ -105,6 +106,7 @@ fn with_marks_swapped(character: char) -> char {
     }
 }
 
+/// Generates the runs of one design.
 fn designs() -> impl Strategy<Value = Vec<Figures>> {
     let figures = (1..5_000_u32, 20..3_000_u32, 10..4_000_u32, 0..2_000_u32);
     prop::collection::btree_map(1..40_u32, figures, 2..6).prop_map(|runs| {

@@ -1,4 +1,4 @@
-//! Keeps what the last small files were parsed to.
+//! A cache of recently parsed small files.
 //!
 //! A sweep reads its whole folder again after each wave, though most files are unchanged. Results are looked up by the
 //! text itself, so none can be stale.

@@ -1,9 +1,8 @@
 //! The nodes in `examples/nodes`. The tests of `soak` cover `log.py`, and `readme` runs `echo.py`.
 
-use std::process::Command;
-
+use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, example_node, stderr, stdout};
+use crate::common::{Place, copy_program, example_node, stdout};
 
 #[test]
 fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_environment() {
@@ -11,10 +10,7 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         return;
     }
     let place = Place::new();
-    let mut go = Command::new("go");
-    go.args(["build", "-o", "node"]).arg(example_node("broadcast.go"));
-    let built = go.current_dir(&place.0).output().unwrap();
-    assert!(built.status.success(), "{}", stderr(&built));
+    copy_program(&go_program(&example_node("broadcast.go")), &place.path("node"));
 
     // A batch timeout of 900 ms exceeds the latency limits of 3d.
     for (flags, variable, status) in [

@@ -3,20 +3,18 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use super::search::{number_of, repeat, run, soak};
+use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};
-use crate::common::{fixture_node, program};
+use crate::common::{copy_program, fixture_node, program};
 
 const FLAGS: &str = "-w unique-ids --node-count 1 --rate 50 --time-limit 3 --runs 200";
 
-/// Builds the node with switchable bugs into `folder`. Returns `None` without Go.
+/// Copies the node with switchable bugs into `folder`. Returns `None` without Go.
 fn go_node(folder: &Path) -> Option<PathBuf> {
     has(Tool::Go).then(|| {
-        let mut build = Command::new("go");
-        build.args(["build", "-o", "ids"]).arg(fixture_node("workloads/ids.go")).current_dir(folder);
-        assert!(build.status().unwrap().success());
+        copy_program(&go_program(&fixture_node("workloads/ids.go")), &folder.join("ids"));
         folder.join("ids")
     })
 }

@@ -21,7 +21,7 @@ fn nodes_that_reply_to_replies_are_stopped_though_the_network_takes_no_time() {
     assert!(status == 253 && text.contains(STORM), "{text}");
 }
 
-/// A burst on a slow network is noticed before any of it is delivered, which would take most of the time.
+/// The high latency makes the run end before the burst is delivered, which keeps this test fast.
 #[test]
 fn a_storm_fails_soak_with_its_files_and_its_command() {
     if !has(Tool::Go) {

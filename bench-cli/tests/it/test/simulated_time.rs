@@ -54,7 +54,7 @@ fn a_seed_repeats_a_run() {
         let first = run("7");
         assert!(first.lines().count() > 50, "{name}: {first}");
         assert!(first == run("7"), "{name} does not repeat its run");
-        // The seed chooses the clients' requests, which no node can hide.
+        // Another seed changes the clients' requests for any node, so checking one node is enough.
         assert!(name != "kv_store.py" || first != run("8"), "every seed gives the same run");
     }
 }
