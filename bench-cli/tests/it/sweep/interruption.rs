@@ -40,6 +40,43 @@ fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
     }
 }
 
+/// Starts a sweep in a Slurm job, and returns once a signal has ended its second run.
+fn lose_a_node_in_a_job(place: &Place) -> Child {
+    let started = place.path("started");
+    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
+    let sweep = place
+        .sweep(&["--batch-timeouts", "50,100", "--repetitions", "1"])
+        .envs([("FAKE_100", "terminated"), ("SLURM_JOB_ID", "7")])
+        .env("FAKE_STARTED", &started)
+        .stderr(Stdio::null())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    assert!(is_gone_soon(fs::read_to_string(&started).unwrap().trim()));
+    sweep
+}
+
+fn statuses(place: &Place) -> Vec<Status> {
+    place.records().iter().map(|row| row.measured.status).collect()
+}
+
+#[test]
+fn a_node_that_slurm_ends_just_before_its_sweep_has_not_crashed() {
+    let place = Place::new();
+    let mut sweep = lose_a_node_in_a_job(&place);
+    std::thread::sleep(Duration::from_millis(500));
+    kill("TERM", &sweep.id().to_string());
+    assert_eq!(sweep.wait().unwrap().code(), Some(130));
+    assert_eq!(statuses(&place), [Status::Ok]);
+}
+
+#[test]
+fn a_node_that_dies_in_a_slurm_job_that_goes_on_has_crashed() {
+    let place = Place::new();
+    assert_eq!(lose_a_node_in_a_job(&place).wait().unwrap().code(), Some(1));
+    assert_eq!(statuses(&place), [Status::Ok, Status::Crashed]);
+}
+
 /// `nohup` starts a program with SIGHUP ignored.
 #[test]
 fn an_inherited_ignore_of_sighup_is_respected() {

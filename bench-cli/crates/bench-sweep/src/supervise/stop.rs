@@ -1,6 +1,11 @@
 //! Cancellation of running tests.
 
+use std::time::Duration;
+
 use tokio::sync::watch;
+
+/// How long Slurm may take between its signals to two processes of one job.
+const SIGNAL_GAP: Duration = Duration::from_secs(3);
 
 /// How urgently runs must stop, in increasing order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,4 +45,11 @@ impl StopSignal {
             std::future::pending::<()>().await;
         }
     }
+}
+
+/// Returns whether a crash is the work of Slurm. To end a job, it signals each of its processes in turn, so a node may
+/// die before the sweep is asked to stop.
+pub(crate) async fn is_job_being_cancelled(mut stop: StopSignal) -> bool {
+    let is_in_job = std::env::var_os("SLURM_JOB_ID").is_some();
+    is_in_job && tokio::time::timeout(SIGNAL_GAP, stop.at_least(Stop::Soon)).await.is_ok()
 }

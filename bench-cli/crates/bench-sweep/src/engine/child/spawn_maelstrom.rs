@@ -32,6 +32,7 @@ use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress,
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::{Exit, TICK, deprioritise, supervise_until};
+use crate::supervise::stop::is_job_being_cancelled;
 
 impl Engine {
     /// Builds the child's command, and creates its log file and data folder.
@@ -131,7 +132,7 @@ impl Engine {
         // In real time, the next run of a wave waits for this one's set-up.
         let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
         let tick = if is_real { TICK / 10 } else { TICK };
-        let ended = supervise_until(command, request.deadline, stop, tick, is_hung).await;
+        let ended = supervise_until(command, request.deadline, stop.clone(), tick, is_hung).await;
         progress.cpu_at_end.get_or_init(children_cpu);
         orphans::end_run(&request.directory);
         let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
@@ -162,6 +163,9 @@ impl Engine {
         };
         let output = maelstrom_log::tail(&log)?;
         let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
+        if outcome.status() == Status::Crashed && is_job_being_cancelled(stop).await {
+            return Ok(Err(Interrupted));
+        }
         let outcome = outcome.judged(files.findings(&request.run.settings));
         let outcome = self.blame_maelstrom(outcome, &files, &request.run);
         if outcome.status() != Status::Ok {
