@@ -85,7 +85,18 @@ fn a_batch_timeout_of_any_node_is_tuned() {
             "--repetitions",
             "2",
         ])
-        .args(["--node-count", "2", "--rate", "20", "--time-limit", "2s", "--max-latency", "3s"])
+        .args([
+            "--node-count",
+            "2",
+            "--rate",
+            "20",
+            "--time-limit",
+            "2s",
+            "--max-latency",
+            "3s",
+            "--seed",
+            "1",
+        ])
         .args(["--jobs", "2", "--keep", "failed", "--minimize", "max", "--budget", "20", "--bin"])
         .arg(&node)
         .output()
