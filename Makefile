@@ -25,6 +25,9 @@ build: ## Build the node and bench-cli (release)
 PROFILE ?= $(if $(SWEEP_FLAGS),release,dev)
 # With the features that tests turn on, `make test` compiles no library a second time.
 AS_IN_TESTS := --features bench-cli/as-in-tests
+# Shortens a build of the profile dev.
+WRAPPER := $(CURDIR)/bench-cli/crates/test-pool/rustc-wrapper.sh
+sweep plot: export RUSTC_WRAPPER ?= $(if $(filter dev,$(PROFILE)),$(WRAPPER))
 QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked $(if $(filter dev,$(PROFILE)),$(AS_IN_TESTS)) --bin bench-cli --
 
 # The tutorial's tree beside the default strategy, unless SWEEP_FLAGS chooses the node.
@@ -46,7 +49,7 @@ ONLY ?=
 POOL_FLAGS ?=
 POOL := $(CARGO) run --locked --quiet $(AS_IN_TESTS) --bin test-pool -- $(if $(ONLY),--only $(ONLY)) $(POOL_FLAGS)
 
-test check: export RUSTC_WRAPPER ?= $(CURDIR)/bench-cli/crates/test-pool/rustc-wrapper.sh
+test check: export RUSTC_WRAPPER ?= $(WRAPPER)
 
 .PHONY: test
 test: ## Run all tests but the slow statistical ones
