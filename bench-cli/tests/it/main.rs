@@ -48,3 +48,6 @@ mod test;
 mod tune;
 mod tune_node;
 mod typed_tables;
+
+// Some tests sweep thousands of runs in this process.
+use bench_allocator as _;
