@@ -5,6 +5,7 @@
 
 # Inlining, and keeping values in registers, give most of the speed of LLVM's hundred passes in half of their time.
 few_passes='passes=cgscc(inline,function(sroa,simplifycfg)),globaldce,function(early-cse,memcpyopt,simplifycfg)'
+# Selects instructions quickly, and inlines only small functions.
 quick_llvm='llvm-args=-fast-isel -inline-threshold=50 -inlinehint-threshold=100'
 
 # Level 0 switches debug assertions on, unless a flag names them.
@@ -17,7 +18,7 @@ level_0=(-C opt-level=0)
 case " $* " in
 # Optimising unit tests and examples would take longer than they run. A profile cannot tell them from their library.
 *" --test "* | *" node/examples/"*) exec "$@" "${level_0[@]}" ;;
-# The rest of level 1 costs nearly as much as level 2.
+# A true level 1 compiles nearly as slowly as level 2, so these crates get level 0 with inlining.
 *" opt-level=1 "*) exec "$@" "${level_0[@]}" -C "$few_passes" ;;
 *" opt-level=2 "*) exec "$@" -C no-prepopulate-passes -C "$few_passes" -C "$quick_llvm" ;;
 *) exec "$@" ;;
