@@ -130,7 +130,7 @@ PROPS_CASES_FACTOR ?= 20
 # Chosen at random. To repeat a failure, pass the printed seed: `make props PROPTEST_RNG_SEED=…`.
 PROPTEST_RNG_SEED := $(or $(PROPTEST_RNG_SEED),$(shell od -An -N4 -tu4 /dev/urandom | tr -d ' '))
 # The integration tests with properties. Unit tests take seconds, so all of them run.
-PROPS_MODULES := parsers:: typed_tables:: faults::everyone
+PROPS_MODULES := parsers:: typed_tables:: faults::everyone day::
 
 .PHONY: props
 props: ## Run the property tests on PROPS_CASES_FACTOR (20) times as many cases, from a fresh seed

@@ -13,7 +13,7 @@ use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change, failures, slopes, unfinished};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
-use bench_sweep::analysis::compare::answers::{changes, have_comparable_rows};
+use bench_sweep::analysis::compare::answers::{changes, has_searched, have_comparable_rows};
 use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
@@ -227,7 +227,7 @@ pub(super) fn report(
     let limits = all.limits();
     let at_answers: Vec<Option<String>> =
         (1..runs.len()).map(|index| change_at_answers(all, index, &limits)).collect();
-    if !args.fail_on_regression && args.format != DifferencesFormat::Json {
+    if args.format != DifferencesFormat::Json {
         for (index, differences) in compared.iter_mut().enumerate() {
             if at_answers[index].is_some() && !have_comparable_rows(&runs[0], &runs[index + 1]) {
                 differences.clear();
@@ -245,7 +245,7 @@ pub(super) fn report(
     for index in (0..others.len()).filter(|&index| compared[index].is_empty()) {
         let why = nothing_to_compare([(&labels[0], sweeps[0]), (&labels[index + 1], sweeps[index + 1])]);
         match (gates.is_empty(), combined) {
-            (true, _) if at_answers[index].is_some() && args.format != DifferencesFormat::Json => {}
+            _ if at_answers[index].is_some() && args.format != DifferencesFormat::Json => {}
             (true, None) => {
                 bail!("{why}\nbench-cli plot draws any sweeps together, without a test of significance")
             }
@@ -256,7 +256,8 @@ pub(super) fn report(
     }
     // A gate, and a program that reads JSON, get an answer for every sweep.
     let is_reported = |index: &usize| {
-        !compared[*index].is_empty() || !gates.is_empty() || args.format == DifferencesFormat::Json
+        let is_gated_by_rows = !gates.is_empty() && at_answers[*index].is_none();
+        !compared[*index].is_empty() || is_gated_by_rows || args.format == DifferencesFormat::Json
     };
     let reported = || (0..others.len()).filter(is_reported);
     let new_failures: Vec<_> = others.iter().map(|other| new_failures(&groups[0], other)).collect();
@@ -284,15 +285,21 @@ pub(super) fn report(
     let overview = Overview { comparisons: &comparisons, standings: &standings, unfinished: &unfinished };
     // An undecided gate has already said which sweep is unfinished.
     let is_undecided = matches!(gates.as_slice(), [Gate::Undecided(_)]);
-    let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
+    // The sentence on the answers has their figures, and a sweep owes none within the limits of another.
+    let listed: Vec<_> = reported()
+        .zip(&standings)
+        .map(|(index, standings)| if at_answers[index].is_some() { Vec::new() } else { standings.clone() })
+        .collect();
+    let prose =
+        Overview { unfinished: if is_undecided { &[] } else { &unfinished }, standings: &listed, ..overview };
     let mut failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
     failed.extend(failed_attempts(all));
     // The overview names a sweep that lacks listed runs.
-    failed.extend(gaps(all, &limits, |runs| runs.gaps.grid.is_none()));
+    failed.extend(gaps(all, &limits, |runs| runs.gaps.grid.is_none() || !runs.changed_files.is_empty()));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
-    let mut verdicts: Vec<String> = at_answers.into_iter().flatten().collect();
+    let mut verdicts: Vec<String> = at_answers.iter().flatten().cloned().collect();
     if gates.is_empty() {
         verdicts.extend(overview.verdicts(can_repeat));
     }
@@ -376,16 +383,15 @@ fn change_at_answers(
     limits: &[Limits],
 ) -> Option<String> {
     let [before, after] = [&runs[0], &runs[index]];
-    let has_searched =
-        [before, after].iter().any(|sweep| sweep.freedom.is_some_and(|freedom| freedom.of_timeouts));
-    if !has_searched && have_comparable_rows(before, after) {
+    if !has_searched(before) && !has_searched(after) && have_comparable_rows(before, after) {
         return None;
     }
-    change::sentence([&labels[0], &labels[index]], &changes(before, after, limits))
+    change::sentence([&labels[0], &labels[index]], &changes(before, after, limits).ok()?)
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
-    let one = sweep.unfinished()?;
+    // `gaps` names a sweep that nobody can finish.
+    let one = sweep.unfinished().filter(|one| one.command.obstacle.is_none())?;
     let command = gate::as_typed(&one.command);
     Some(Unfinished { sweep: label.to_owned(), done: one.done, planned: one.planned, command })
 }

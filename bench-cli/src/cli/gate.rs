@@ -130,7 +130,7 @@ pub(super) fn ungated_status(sweep: &StoredSweep, runs: &SweepRuns) -> ExitCode 
 
 /// Returns whether the node has failed, or the runner has in a row of `sweep.csv`.
 pub(super) fn has_failed_or_no_result(runs: &SweepRuns) -> bool {
-    gate::has_failed(runs) || runs.grid().iter().any(|record| !record.is_ok() && !record.is_undecided())
+    gate::has_failed(runs) || runs.grid().iter().any(|record| !record.is_result() && !record.is_undecided())
 }
 
 pub(super) fn print(gate: &Gate) {
@@ -179,6 +179,6 @@ fn commands(gate: &Gate) -> Vec<String> {
     doubt.commands.iter().map(as_typed).collect()
 }
 
-pub(super) fn as_typed(Command { text, start }: &Command) -> String {
+pub(super) fn as_typed(Command { text, start, .. }: &Command) -> String {
     invocation::as_typed(text, start.as_deref())
 }

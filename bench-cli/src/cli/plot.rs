@@ -12,8 +12,8 @@ use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, plot};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::csv_of;
-use bench_sweep::campaign::sweep::versions;
+use bench_sweep::campaign::sweep::folder::{csv_of, has_rows};
+use bench_sweep::campaign::sweep::versions::History;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 use bench_test::options::usage::UsageError;
@@ -137,13 +137,33 @@ impl PlotArgs {
         let mut sweeps = Vec::new();
         for sweep in named {
             if self.versions {
-                let earlier = versions::earlier(&csv_of(&sweep).with_file_name(""));
-                sweeps.extend(earlier.into_iter().filter(|version| versions::has_rows(version)));
+                sweeps.extend(versions_of(sweep));
+            } else {
+                sweeps.push(sweep);
             }
-            sweeps.push(sweep);
         }
         Ok(sweeps)
     }
+}
+
+/// Lists the versions of `sweep` that have rows, oldest first. Says what the others lack.
+fn versions_of(sweep: PathBuf) -> Vec<PathBuf> {
+    let versions = History::read(&csv_of(&sweep).with_file_name(""), true, None).distinct();
+    let (with_rows, others): (Vec<PathBuf>, Vec<PathBuf>) =
+        versions.into_iter().partition(|version| has_rows(version));
+    if with_rows.is_empty() {
+        return vec![sweep];
+    }
+    for error in others.iter().filter_map(|version| StoredSweep::rows(version).err()) {
+        errln!("note: {error}");
+    }
+    if with_rows.len() == 1 {
+        errln!(
+            "note: {} has no other version with a whole run; edit the node, and repeat its sweep",
+            with_rows[0].display()
+        );
+    }
+    with_rows
 }
 
 /// Redraws the plots and the report of one sweep, or compares several sweeps.
@@ -218,7 +238,7 @@ fn redraw(
         output::print(&conclusions, spec.as_ref(), &outputs.folder, extent);
     }
     ensure!(
-        records.iter().chain(conclusions.with_lines().runs().grid()).any(RunRecord::is_ok),
+        records.iter().chain(conclusions.with_lines().records()).any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} passed",
         csv.display()
     );

@@ -188,10 +188,7 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
 fn ensure_no_earlier_run(folder: &Path) -> anyhow::Result<()> {
     match [HISTORY, RESULTS, CSV_FILE].into_iter().find(|name| folder.join(name).exists()) {
         None => Ok(()),
-        Some(name) => bail!(
-            "there is {} already; give another --out, or --force to write there and replace an earlier run",
-            folder.join(name).display()
-        ),
+        Some(name) => bail!("there is {} already; give another --out", folder.join(name).display()),
     }
 }
 

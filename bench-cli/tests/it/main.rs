@@ -19,6 +19,8 @@ mod check;
 mod cli;
 mod compare;
 mod confirm;
+#[cfg(simulated)]
+mod day;
 mod docs;
 mod doctor;
 mod every_failure;
@@ -48,6 +50,8 @@ mod test;
 mod tune;
 mod tune_node;
 mod typed_tables;
+#[cfg(simulated)]
+mod versions;
 
 // Some tests sweep thousands of runs in this process.
 use bench_allocator as _;

@@ -140,7 +140,7 @@ fn an_earlier_run_or_a_sweep_is_replaced_only_by_force() {
     run(&earlier, &["--seed", "2"])
         .code(1)
         .stdout("")
-        .stderr(predicate::str::contains("history.edn already; give another --out, or --force"));
+        .stderr(predicate::str::contains("history.edn already; give another --out\n"));
     assert_eq!(history(), first);
     run(&earlier, &["--seed", "2", "--force"]).success();
     assert_ne!(history(), first);

@@ -75,7 +75,7 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
     let earlier = records(&place.path("out"));
     let said = says(&place, &sweep, 0, "its earlier sweep is now out.v1");
     let change = said.lines().find(|line| line.starts_with("since the last version: "));
-    assert!(change.is_some_and(|line| line.contains("msgs/op (within the noise)")), "{said}");
+    assert!(change.is_some_and(|line| line.contains("(both within the noise)")), "{said}");
     assert_eq!(records(&place.path("out.v1")), earlier);
     says(&place, "plot out --versions --format markdown -o versions.svg", 0, "out.v1");
 }

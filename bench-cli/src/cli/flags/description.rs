@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
 use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::campaign::sweep::versions::{History, Version};
 use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile};
@@ -172,8 +173,10 @@ pub(crate) struct Resumed {
     pub description: Option<Description>,
     /// The engine of its recorded runs.
     engine: Option<EngineKind>,
-    /// The sweep's folder, if an edit of the node starts a new version there.
-    pub versioned: Option<PathBuf>,
+    /// Present if an edit of the node starts a new version of the sweep.
+    pub history: Option<History>,
+    /// The challenge that it was made for.
+    challenge: Option<String>,
     /// What `--maelstrom` named for them.
     maelstrom: Option<PathBuf>,
 }
@@ -187,7 +190,8 @@ impl Resumed {
         let description = folders.iter().find_map(|folder| folder::description_in(folder).transpose());
         let engine = folders.iter().find_map(|folder| folder::engine_in(folder));
         let maelstrom = folders.iter().find_map(|folder| folder::maelstrom_in(folder));
-        Ok(Resumed { description: description.transpose()?, engine, maelstrom, versioned: None })
+        let challenge = folders.iter().find_map(|folder| Version::challenge_in(folder));
+        Ok(Resumed { description: description.transpose()?, engine, maelstrom, history: None, challenge })
     }
 }
 
@@ -233,10 +237,13 @@ impl DescriptionArgs {
             build.command.is_none() && resumed.description.is_none() && description.build.source.is_none();
         let command = description.build.command().filter(|_| is_rebuilt).map(str::to_owned);
         let is_resumed = resumed.description.is_some();
-        if let Some(stored) = resumed.description {
+        if let Some(mut stored) = resumed.description {
+            if self.challenge().zip(resumed.challenge).is_some_and(|(now, before)| now != before) {
+                stored.file.limits.retain(|limits| limits.challenge().is_empty());
+            }
             description = description.resuming(stored);
         }
-        let node = self.open_node(&mut description, build, is_resumed, resumed.versioned.as_deref(), mode)?;
+        let node = self.open_node(&mut description, build, is_resumed, resumed.history.as_ref(), mode)?;
         let file = &description.file;
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, engine_reason) =
@@ -254,21 +261,19 @@ impl DescriptionArgs {
         description: &mut Description,
         build: &BuildArgs,
         is_resumed: bool,
-        versioned: Option<&Path>,
+        history: Option<&History>,
         mode: Mode,
     ) -> anyhow::Result<KeptNode> {
-        let (vary, challenge) =
-            (&self.node.program.source.vary, self.challenge.as_ref().map(|(name, _)| name.as_str()));
         source::open(
             description,
             &source::Given {
-                vary,
-                challenge,
+                vary: &self.node.program.source.vary,
+                challenge: self.challenge(),
                 has_command: build.command.is_some(),
                 is_resumed,
                 has_timeouts: self.batch_timeout.is_some(),
                 spec: self.spec.as_deref(),
-                versioned,
+                history,
             },
             mode,
         )
@@ -348,6 +353,19 @@ impl DescriptionArgs {
             of_topology: !settings.given.contains_key("topology"),
             skips_rest: false,
         }
+    }
+
+    /// Returns the value of `--challenge`, or the last of several.
+    pub(crate) fn challenge(&self) -> Option<&str> {
+        self.challenge.as_ref().map(|(name, _)| name.as_str())
+    }
+
+    pub(crate) fn label(&self) -> Option<&str> {
+        self.node.label.as_deref()
+    }
+
+    pub(crate) fn has_seed(&self) -> bool {
+        self.seed.is_some()
     }
 
     pub(crate) fn has_spec(&self) -> bool {

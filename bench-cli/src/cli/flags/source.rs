@@ -2,7 +2,8 @@
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
-use bench_sweep::campaign::sweep::{KeptNode, versions};
+use bench_sweep::campaign::sweep::KeptNode;
+use bench_sweep::campaign::sweep::versions::History;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::description::Build;
@@ -19,8 +20,6 @@ use bench_test::signals;
 use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
 use bench_test::source::{Found, Timer};
 use std::path::Path;
-
-use crate::cli::output::earlier::Earlier;
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]
@@ -40,8 +39,8 @@ pub(super) struct Given<'a> {
     pub has_timeouts: bool,
     /// The file of `--spec`.
     pub spec: Option<&'a Path>,
-    /// The sweep's folder, if an edit of the node starts a new version there.
-    pub versioned: Option<&'a Path>,
+    /// Present if an edit of the node starts a new version of the sweep.
+    pub history: Option<&'a History>,
 }
 
 /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
@@ -78,16 +77,13 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
 
     let mut is_resumed = given.is_resumed;
     let mut anchors = table.vary.clone();
-    if let Some(directory) = given.versioned {
+    if let Some(history) = given.history {
         // New code may have gained or lost a timer, so nothing that was found out about other code holds.
-        let findings = versions::findings_on(&mut source, directory);
+        let findings = history.findings_on(&mut source);
         is_resumed = findings.is_some();
         let findings = findings.unwrap_or_default();
         lacked_timeout = findings.batcher_timeouts.is_some();
         anchors = findings.vary;
-        if !is_resumed && !mode.is_quiet {
-            Earlier::read(directory).iter().for_each(Earlier::announce);
-        }
     }
     source.select(given.vary, &anchors)?;
     match_parameters(&mut source, file)?;

@@ -64,7 +64,7 @@ pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path)
     let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
     let mut text = String::new();
     for line in lines {
-        let command = match line {
+        let command = match &line.for_current_node(conclusions) {
             Line::Prose(prose) => {
                 text += &wrap::wrapped(prose, width());
                 continue;
@@ -95,9 +95,28 @@ fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> St
         .find(is_other)
         .map_or_else(|| folder.join(name), |(_, stored)| stored);
     match conclusions.runs().patch_base.as_ref().map(|base| &base.source) {
+        Some(source) if is_stale(&file, source) => {
+            format!("{name} no longer applies, since that constant has another value by now")
+        }
         Some(source) if Path::new(".").canonicalize().ok().as_ref() != Some(source) => {
             format!("git -C {} apply {}", shell::path(source), shell::quote(&super::absolute(&file)))
         }
         _ => format!("git apply {}", shell::path(&file)),
     }
+}
+
+/// Returns whether a file in `source` lacks a line that `patch` replaces, as it does once the patch is applied.
+fn is_stale(patch: &Path, source: &Path) -> bool {
+    let patch = fs::read(patch).unwrap_or_default();
+    let mut file = None;
+    for line in String::from_utf8_lossy(&patch).lines() {
+        if let Some(path) = line.strip_prefix("--- a/") {
+            file = fs::read(source.join(path)).ok();
+        } else if let Some((old, file)) = line.strip_prefix('-').zip(file.as_ref())
+            && !String::from_utf8_lossy(file).lines().any(|line| line == old)
+        {
+            return true;
+        }
+    }
+    false
 }

@@ -8,6 +8,8 @@ use anyhow::{Context as _, bail};
 use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
 use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::campaign::sweep::folder::files_in;
+use bench_sweep::campaign::sweep::versions::VERSION_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_test::text;
 
@@ -127,6 +129,28 @@ pub(crate) fn is_own_benchmark(path: &Path) -> bool {
     fs::read_to_string(path).is_ok_and(|text| bench_report::formats::data::benchmark::is_own(&text))
 }
 
+/// Returns whether bench-cli has derived `entry` of a sweep's folder from its runs.
+pub(crate) fn is_own(entry: &Path) -> bool {
+    let folder = entry.with_file_name("");
+    match entry.file_name().unwrap_or_default().to_string_lossy().as_ref() {
+        WRITTEN => true,
+        BENCHMARK => is_own_benchmark(entry),
+        FIGURES | COMPARISON_FOLDER => entry.is_dir() && files_in(entry).iter().all(|file| is_figure(file)),
+        name => !entry.is_dir() && (has_fixed_name(name) || read_written(&folder).contains(name)),
+    }
+}
+
+fn is_figure(file: &Path) -> bool {
+    let as_svg = file.with_extension("svg");
+    let name = as_svg.file_name().unwrap_or_default().to_string_lossy();
+    (is_plot(&name) || name == COMPARISON)
+        && FIGURE_FORMATS.iter().any(|format| file.extension() == Some(format.as_ref()))
+}
+
+pub(super) fn has_plots(folder: &Path) -> bool {
+    found(folder, is_plot).is_ok_and(|plots| !plots.is_empty())
+}
+
 /// Lists the files in `folder` whose names match, sorted by name. A missing folder has none.
 fn found(folder: &Path, matches: impl Fn(&str) -> bool) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
@@ -145,7 +169,7 @@ fn found(folder: &Path, matches: impl Fn(&str) -> bool) -> io::Result<Vec<PathBu
 
 /// Fails if `folder` holds no sweep but has files named like artifacts, which a sweep would overwrite.
 pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
-    if [CSV_FILE, SPEC_FILE].iter().any(|name| folder.join(name).exists()) {
+    if [CSV_FILE, SPEC_FILE, VERSION_FILE].iter().any(|name| folder.join(name).exists()) {
         return Ok(());
     }
     if let Some(file) =

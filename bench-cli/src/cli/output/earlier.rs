@@ -1,46 +1,115 @@
-//! What a sweep says about the version before it.
+//! What a sweep says about the versions before it.
 
 use std::path::Path;
-use std::sync::Once;
 
 use bench_report::sentences::{answer, change};
-use bench_sweep::analysis::compare::answers::{Answer, changes};
-use bench_sweep::analysis::conclusions::default_limits;
+use bench_sweep::analysis::compare::answers::{Answer, Basis, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
-use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::spec::Limits;
+use bench_sweep::campaign::sweep::versions::{History, Member};
+use bench_sweep::spec::{Limits, SweepSpec};
+use bench_test::options::shell;
 use bench_test::output::wrap::wrapped;
-use bench_test::{errln, out};
+use bench_test::{errln, out, outln};
 
-/// The sweep of the node before its last edit.
-pub(crate) struct Earlier(SweepRuns);
+use super::invocation;
+
+const LAST_VERSION: &str = "the last version";
+
+/// The earlier versions of a sweep, the latest first.
+pub(crate) struct Earlier {
+    versions: Vec<Version>,
+}
+
+struct Version {
+    /// [`LAST_VERSION`], or the name of its folder.
+    name: String,
+    runs: SweepRuns,
+    /// Whether it has the engine and the settings of the new sweep.
+    is_alike: bool,
+    /// Whether the new sweep may start its search where this one has ended.
+    lends_answer: bool,
+}
 
 impl Earlier {
-    /// Returns `None` if `folder` cannot be read. The new sweep does not need it.
-    pub fn read(folder: &Path) -> Option<Earlier> {
-        Some(Earlier(SweepRuns::read(&StoredSweep::read(folder).ok()?)))
+    /// Leaves out what cannot be read, since the new sweep of `spec` does not need it. If that sweep `replaces` the last
+    /// version, no other is called so.
+    pub fn read(history: &History, spec: &SweepSpec, replaces: bool) -> Earlier {
+        /// Each takes time to read, and few want to compare with a much older one.
+        const MAX_VERSIONS: usize = 8;
+        let mut versions = Vec::new();
+        for (index, member) in history.earlier.iter().rev().take(MAX_VERSIONS).enumerate() {
+            let Ok(runs) = SweepRuns::read_so_far(&member.folder) else { continue };
+            versions.push(Version {
+                name: if index == 0 && !replaces { LAST_VERSION.to_owned() } else { folder_name(member) },
+                runs,
+                is_alike: member.is_like(spec),
+                lends_answer: member.is_moved_aside || history.series.is_none(),
+            });
+        }
+        Earlier { versions }
+    }
+
+    fn alike(&self) -> impl Iterator<Item = &Version> {
+        self.versions.iter().filter(|version| version.is_alike)
     }
 
     pub fn answer_ms(&self, limits: &[Limits]) -> Option<u64> {
-        Answer::new(&self.0, limits.last()?)?.timeout_ms
+        let mut lenders = self.alike().filter(|version| version.lends_answer);
+        lenders.find_map(|version| Answer::new(&version.runs, limits.last()?).ok())?.timeout_ms
     }
 
-    /// Prints its figures, so that they stand beside the first ones of the new code. A second call prints nothing.
+    /// Prints the figures of the source as it was written, so that they stand beside the first ones of the new code.
     pub fn announce(&self) {
-        static ANNOUNCED: Once = Once::new();
-        let stored = self.0.spec.as_ref().and_then(|spec| spec.limits.last());
-        let limits = stored.or(default_limits(self.0.grid()).last()).copied().unwrap_or_default();
-        if let Some(Answer { runs, .. }) = Answer::new(&self.0, &limits)
-            && runs.iter().any(|run| run.is_ok())
-        {
-            ANNOUNCED.call_once(|| errln!("{}", answer::medians("the last version", &runs)));
+        let Some(Version { name, runs, .. }) = self.alike().find(|version| !version.runs.grid().is_empty())
+        else {
+            return;
+        };
+        let mut shown = runs.as_written();
+        if shown.is_empty() {
+            shown.extend(
+                runs.grid()
+                    .iter()
+                    .filter(|row| row.run.configuration() == runs.grid()[0].run.configuration()),
+            );
+        }
+        if shown.iter().any(|run| run.is_ok()) {
+            let timeout = shown[0].batch_timeout_ms().map(|ms| format!(", at {ms} ms")).unwrap_or_default();
+            errln!("{}", answer::medians(&format!("{name}{timeout}"), &shown));
         }
     }
 
-    pub(super) fn print_change(&self, now: &Conclusions<'_>) {
-        let limits = if now.limits().is_empty() { &[Limits::default()] } else { now.limits() };
-        if let Some(line) = change::line(&changes(&self.0, now.runs(), limits)) {
-            out!("{}", wrapped(&format!("since the last version: {line}"), super::width()));
+    /// Prints the change from the latest version that has an answer to the same question, or else the same timeout.
+    pub(super) fn print_change(&self, now: &Conclusions<'_>, directory: &Path) {
+        if self.versions.is_empty() {
+            return;
         }
+        let mut pairs = Vec::new();
+        for version in &self.versions {
+            let changes = changes(&version.runs, now.runs(), now.limits());
+            let is_best = changes.as_ref().is_ok_and(|changes| changes[0].basis == Basis::Answers);
+            // A storm has no pair, but it is what the edit has ended.
+            let is_storm = matches!(changes, Err(Unpaired::Before(NoAnswer::Storm(_))));
+            pairs.push((version, changes));
+            if is_best || is_storm {
+                pairs.drain(..pairs.len() - 1);
+                break;
+            }
+        }
+        let line = match pairs.iter().find(|(_, changes)| changes.is_ok()).unwrap_or(&pairs[0]) {
+            (version, Ok(changes)) => {
+                change::line(changes).map(|line| format!("since {}: {line}", version.name))
+            }
+            (version, Err(unpaired)) => {
+                Some(format!("no comparison: {}", unpaired.describe([&version.name, "this one"])))
+            }
+        };
+        line.iter().for_each(|line| out!("{}", wrapped(line, super::width())));
+
+        let command = format!("bench-cli plot {} --versions", shell::path(directory));
+        outln!("all versions: {}", invocation::as_typed(&command, None));
     }
+}
+
+fn folder_name(member: &Member) -> String {
+    member.folder.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }

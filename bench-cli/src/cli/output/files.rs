@@ -9,9 +9,10 @@ use bench_report::formats::{html, markdown};
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
 use bench_report::{Picture, Sweep, SweepReport, plot};
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::analysis::{Conclusions, FitRange};
+use bench_sweep::analysis::{SweepRuns, conclude};
 use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ROUTES_FILE, RunRecord};
 use bench_test::output::wrap;
@@ -22,6 +23,7 @@ use super::artifacts::{
 };
 use super::{absolute, artifacts, width};
 use crate::cli::flags::display::{Extent, FormatArgs};
+use crate::cli::flags::limits::LimitArgs;
 
 /// The location of the files derived from a CSV.
 ///
@@ -87,11 +89,8 @@ pub fn write_all(
         // Plots from before the sweep was resumed would not show its new runs.
         artifacts::remove_plots(&outputs.folder)?;
         Vec::new()
-    } else if records.iter().any(RunRecord::is_ok) {
-        let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
-        outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat())
     } else {
-        Vec::new()
+        draw(conclusions, outputs)?
     };
     let Outputs { title, csv, .. } = outputs;
     let folder = outputs.absolute_folder();
@@ -111,6 +110,38 @@ pub fn write_all(
         files: written.into_iter().chain([csv.clone()]).chain(of_runs.map(str::to_owned)).collect(),
         pictures,
     })
+}
+
+fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<Picture>> {
+    if !conclusions.records().iter().chain(conclusions.with_lines().records()).any(RunRecord::is_ok) {
+        return Ok(Vec::new());
+    }
+    let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
+    Ok(outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat()))
+}
+
+/// Rewrites the reports of a sweep that has moved to `folder`, so that their commands name no other sweep.
+pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
+    if !folder.join(REPORT).exists() {
+        return Ok(());
+    }
+    let stored = StoredSweep::read(folder)?;
+    let runs = SweepRuns::read(&stored);
+    let spec = stored.spec.as_ref();
+    let limits = LimitArgs::default().for_runs(&stored.records, spec);
+    let sweep = Sweep {
+        records: &stored.records,
+        spec,
+        axis: spec.and_then(|spec| spec.axis.as_ref()),
+        limits: &limits,
+    };
+    let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
+    let outputs = Outputs::next_to(&stored.csv);
+    let pictures = if artifacts::has_plots(folder) { draw(&conclusions, &outputs)? } else { Vec::new() };
+    let Outputs { title, csv, .. } = &outputs;
+    let folder = outputs.absolute_folder();
+    let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
+    write_texts(&report, &conclusions, &outputs, &FormatArgs::default()).map(drop)
 }
 
 /// The files of a sweep, of which the report is the first.

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use bench_sweep::campaign::sweep::folder::free_folder_beside;
 use bench_sweep::spec::command;
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
@@ -123,13 +124,6 @@ fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String>) -
 pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     resume(&with_flags(words, [flag.to_owned()]), directory)
-}
-
-/// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist.
-fn free_folder_beside(directory: &Path) -> PathBuf {
-    let name = directory.file_name().map_or("sweep".into(), |name| name.to_string_lossy());
-    let mut folders = (2_u32..).map(|number| directory.with_file_name(format!("{name}-{number}")));
-    folders.find(|folder| !folder.exists()).expect("some number is free")
 }
 
 fn without_output_dir(mut words: Vec<String>) -> Vec<String> {

@@ -47,7 +47,7 @@ impl LiveReport {
         }
         self.next = Some(began + MIN_INTERVAL);
         let stored = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
-        let runs = SweepRuns::read(&stored);
+        let runs = SweepRuns::read_folder(&self.directory, stored.spec.as_ref(), &stored.records);
         let StoredSweep { csv, records, spec, .. } = stored;
         let outputs = Outputs::next_to(&csv);
         let spec = spec.as_ref();

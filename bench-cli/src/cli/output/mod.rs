@@ -72,7 +72,7 @@ impl Reports<'_> {
             if let Some(earlier) = earlier
                 && !ended.stopped
             {
-                earlier.print_change(conclusions);
+                earlier.print_change(conclusions, self.directory);
             }
             // The answer comes last, and even if a file could not be written.
             if ended.stopped && options.is_some() && self.extent == Extent::Brief {
@@ -100,7 +100,8 @@ impl Reports<'_> {
             return Ok(());
         }
         let limits = self.limits.for_runs(records, Some(spec));
-        let runs = SweepRuns::read_folder(self.directory, Some(spec), records);
+        let runs =
+            SweepRuns::read_folder(self.directory, Some(spec), records).with_changed_files(self.directory);
         let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
         let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
         let outputs = Outputs::next_to(&self.directory.join(CSV_FILE));
@@ -151,7 +152,10 @@ pub(crate) fn print_advice(
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
     let has_answer = conclusions.scenarios().len() == 1
         && conclusions.decisions().any(|(_, one)| one.recommendation().is_some());
-    if has_answer && spec.is_some_and(can_confirm_under_maelstrom) {
+    if has_answer
+        && conclusions.runs().changed_files.is_empty()
+        && spec.is_some_and(can_confirm_under_maelstrom)
+    {
         let limits: String = Limits::flags(conclusions.limits())
             .iter()
             .map(|(name, value)| format!(" --{name} {value}"))

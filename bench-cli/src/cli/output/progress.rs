@@ -185,8 +185,8 @@ impl Screen {
         let Plan { runs, done, jobs, .. } = *plan;
         let directory = plan.directory.display();
         if runs == 0 {
-            let all = if done == 1 { "the only run is".to_owned() } else { format!("all {done} runs are") };
-            self.note(&format!("{all} done already, in {directory}; --force starts over"));
+            let all = if done == 1 { "the runs are".to_owned() } else { format!("all {done} runs are") };
+            self.note(&format!("nothing has changed: {all} done already, in {directory}"));
             return;
         }
         let after = self.runs_after();

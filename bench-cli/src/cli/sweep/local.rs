@@ -4,16 +4,17 @@ use std::path::PathBuf;
 
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
-use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder, versions};
+use bench_sweep::campaign::sweep::versions::{History, Lock, Relocation, Version};
+use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder};
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
-use bench_test::errln;
+
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
 
 use super::narration::Narration;
 use super::shard::ShardChoice;
-use super::{SweepArgs, done};
+use super::{SweepArgs, done, versions};
 use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::{description, no_effect};
@@ -37,7 +38,10 @@ pub(super) struct LocalSweep {
     /// Why the engine was chosen.
     engine_reason: String,
     is_resumed: bool,
+    /// Present for a whole sweep of the user's node.
+    version: Option<Version>,
     earlier: Option<Earlier>,
+    _lock: Option<Lock>,
 }
 
 impl LocalSweep {
@@ -47,17 +51,19 @@ impl LocalSweep {
         let whole = args.directory()?;
         let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
         let existing = args.existing();
+        let lock = (shard.is_none() && !args.dry_run).then(|| Lock::take(&whole)).transpose()?;
+        if lock.is_some() {
+            Relocation::complete(&whole)?;
+        }
         description::build(
             &args.description.build_in_place(&args.build),
             args.dry_run,
             args.runs.verbosity.quiet,
         )?;
         let has_versions = existing == Existing::Resume && shard.is_none() && !args.description.has_spec();
-        // A kill may have come between moving the last version aside and beginning the next.
-        let last_version = if has_versions { versions::earlier(&whole).pop() } else { None };
-        let mut resumed =
-            Resumed::read(&[&directory, &whole, last_version.as_ref().unwrap_or(&whole)], existing)?;
-        resumed.versioned = has_versions.then(|| whole.clone());
+        let history = has_versions.then(|| History::read(&whole, args.place.given(), None));
+        let mut resumed = Resumed::read(&[&directory, &whole], existing)?;
+        resumed.history.clone_from(&history);
         let is_resumed = resumed.description.is_some();
         let Request { description, node, engine_reason, rebuild } = args
             .description
@@ -78,12 +84,13 @@ impl LocalSweep {
         if shard.is_some() && args.formats.given() {
             no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
         }
-        if has_versions {
-            make_way(&spec, &mut options, args.dry_run)?;
+        if let Some(history) = &history {
+            versions::make_way(history, args, &mut spec, &mut options)?;
         }
-        let has_predecessor = spec.node != Node::Bundled && shard.is_none();
-        let earlier =
-            if has_predecessor { versions::predecessor(&whole, &spec, args.place.given()) } else { None };
+        let is_of_user = spec.node != Node::Bundled && shard.is_none();
+        let history = is_of_user.then(|| History::read(&whole, args.place.given(), Some(&spec)));
+        let version = history.as_ref().map(|history| versions::version(history, args, &options));
+        let earlier = history.map(|history| Earlier::read(&history, &spec, existing == Existing::Replace));
         let commands = Commands::new(std::env::args_os(), &whole);
         Ok(LocalSweep {
             spec,
@@ -92,7 +99,9 @@ impl LocalSweep {
             whole,
             engine_reason,
             is_resumed,
-            earlier: earlier.and_then(|folder| Earlier::read(&folder)),
+            version,
+            earlier,
+            _lock: lock,
         })
     }
 
@@ -107,6 +116,7 @@ impl LocalSweep {
         }
         if let Some(earlier) = &self.earlier
             && !args.runs.verbosity.quiet
+            && !folder::has_rows(&self.options.directory)
         {
             earlier.announce();
         }
@@ -139,7 +149,7 @@ impl LocalSweep {
         freedom.of_runs &= !args.fail_if.given();
         let mut question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
         if let Some(earlier) = &self.earlier
-            && !versions::has_rows(&options.directory)
+            && !folder::has_rows(&options.directory)
         {
             question.earlier_answer_ms =
                 question.earlier_answer_ms.or_else(|| earlier.answer_ms(&question.limits));
@@ -163,7 +173,8 @@ impl LocalSweep {
                 "unless --source or --batcher has one series, with a limit on latency",
             );
         }
-        answer::run(&question, options, &mut Narration::new(screen, &question, &options.directory))
+        let mut narration = Narration::new(screen, &question, &options.directory, self.version.as_ref());
+        answer::run(&question, options, &mut narration)
     }
 
     /// Prints the tables, and writes the plots and reports, however the sweep has ended.
@@ -192,25 +203,4 @@ impl LocalSweep {
         }
         Ok(())
     }
-}
-
-/// Moves the sweep of other code aside, and brings back an unfinished one of the node as it is now.
-fn make_way(spec: &SweepSpec, options: &mut Options, is_dry_run: bool) -> anyhow::Result<()> {
-    for rename in versions::renames(spec, options)? {
-        let is_return = rename.to == options.directory;
-        if is_dry_run {
-            errln!("{} would move to {}", rename.from.display(), rename.to.display());
-            options.existing = Existing::Replace;
-            continue;
-        }
-        // An edit that does not compile is no version.
-        options.kept_node.source().map_or(Ok(()), |source| source.build(&[]))?;
-        rename.execute()?;
-        if is_return {
-            errln!("the node is again that of {}, which resumes", rename.from.display());
-        } else {
-            errln!("the node has changed; its earlier sweep is now {}", rename.to.display());
-        }
-    }
-    Ok(())
 }

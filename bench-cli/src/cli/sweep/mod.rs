@@ -7,6 +7,7 @@ mod local;
 mod narration;
 mod shard;
 mod slurm;
+mod versions;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -82,8 +83,9 @@ Pareto front: the configurations that no other beats in messages and latency bey
 effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
 A run that fails is recorded with its reason, and the sweep continues. The same command resumes a stopped sweep. More \
-runs or other values extend it. If the node has changed, the earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one \
-says what has changed. With --bin, changes to files that the program starts go unnoticed. --force starts over.
+runs or other values extend it. If the node or the engine has changed, the earlier sweep moves to NAME.v1, NAME.v2 and so on, \
+and the new one says what has changed. Code that was swept before gets its sweep back. With --bin, changes to files that \
+the program starts go unnoticed.
 
 Exit status: 0 if every run in sweep.csv passed; 1 if such a run or the source as written failed, or nothing could be \
 measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided, a failed run \

@@ -8,6 +8,7 @@ use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, patch_file};
+use bench_sweep::campaign::sweep::versions::Version;
 use bench_sweep::campaign::sweep::{Event, Observer};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
@@ -20,6 +21,8 @@ pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
     question: &'a Question,
     directory: &'a Path,
+    /// What the folder gets to store, once it is known to hold this sweep.
+    version: Option<&'a Version>,
     results: Results,
     /// The title of each decision that has been announced, with its answer.
     announced: Vec<(String, RunSpec)>,
@@ -27,11 +30,17 @@ pub(super) struct Narration<'a> {
 }
 
 impl<'a> Narration<'a> {
-    pub fn new(screen: &'a mut Screen, question: &'a Question, directory: &'a Path) -> Narration<'a> {
+    pub fn new(
+        screen: &'a mut Screen,
+        question: &'a Question,
+        directory: &'a Path,
+        version: Option<&'a Version>,
+    ) -> Narration<'a> {
         Narration {
             screen,
             question,
             directory,
+            version,
             results: Results::default(),
             announced: Vec::new(),
             has_offered_to_stop: false,
@@ -121,6 +130,11 @@ fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> S
 
 impl Observer for Narration<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        if let Event::Planned(_) = event
+            && let Some(version) = self.version.take()
+        {
+            version.store_as_latest(self.directory)?;
+        }
         if let Event::Completed(_, record) = event
             && self.refutes_its_value(record)
         {

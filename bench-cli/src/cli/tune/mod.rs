@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bench_sweep::analysis::Metric;
 use bench_sweep::campaign::answer;
+use bench_sweep::campaign::sweep::versions::Lock;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Budget, Searches};
 use bench_sweep::engine::Backend;
@@ -151,6 +152,7 @@ const MINIMIZE: [(&str, Metric); 6] = [
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
+    let _lock = (!args.dry_run).then(|| Lock::take(&directory)).transpose()?;
     description::build(
         &args.description.build_in_place(&args.build),
         args.dry_run,

@@ -1,23 +1,32 @@
-//! Stops at each step of moving a sweep aside, and of bringing an unfinished one back.
+//! Stops at each step of moving a sweep aside, and of bringing an earlier one back.
 
 use std::path::Path;
 
-use bench_sweep::campaign::sweep::{Existing, versions};
+use bench_sweep::campaign::sweep::Existing;
+use bench_sweep::campaign::sweep::versions::{History, Relocation, Request, Succession};
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{Command, Project};
 use crate::common::{folder_in_memory, records};
 
-/// Makes at most `count` of the renames that a sweep begins with. Returns how many there were to make.
-fn rename(project: &Project, folder: &Path, count: usize) -> usize {
-    let renames = versions::renames(&project.spec, &project.options(folder)).unwrap();
-    renames.iter().take(count).for_each(|rename| rename.execute().unwrap());
-    renames.len()
+/// Makes the moves that a sweep begins with, but is killed after so many `files`. Returns whether it was.
+fn make_way(project: &Project, folder: &Path, mut files: usize) -> bool {
+    Relocation::complete(folder).unwrap();
+    let history = History::read(folder, true, None);
+    let request =
+        Request { spec: &project.spec, options: &project.options(folder), challenge: None, has_seed: false };
+    for relocation in Succession::new(&history, request).unwrap().relocations(|_| false) {
+        relocation.begin(folder, files).unwrap();
+        let Some(left) = files.checked_sub(relocation.entry_count() + 1) else { return true };
+        Relocation::complete(folder).unwrap();
+        files = left;
+    }
+    false
 }
 
 /// Returns the number of runs that the sweep has made.
 fn sweep(project: &Project, folder: &Path, mishap: Mishap) -> usize {
-    rename(project, folder, usize::MAX);
+    make_way(project, folder, usize::MAX);
     let cluster = Cluster::new(Node { follows_topology: false, waste: 1.0 }, mishap);
     project.run(Command::Sweep, folder, Existing::Resume, &cluster);
     cluster.history.borrow().runs.len()
@@ -25,21 +34,24 @@ fn sweep(project: &Project, folder: &Path, mishap: Mishap) -> usize {
 
 #[test]
 fn a_kill_between_any_two_renames_loses_no_sweep() {
-    for renames_before_kill in 0..=2 {
+    let mut project = Project::new(true);
+    for files_before_kill in 0.. {
         let results = folder_in_memory();
         let folder = results.path().join("mine");
-        let mut project = Project::new(true);
         let before_edit = sweep(&project, &folder, Mishap::Stops(14));
 
         project.edit("EDITED = True\n");
-        assert_eq!(rename(&project, &folder, renames_before_kill), 1);
+        make_way(&project, &folder, files_before_kill);
         let whole = sweep(&project, &folder, Mishap::None);
         let edited_rows = records(&folder);
 
         project.edit("");
-        assert_eq!(rename(&project, &folder, renames_before_kill), 2);
+        let was_killed = make_way(&project, &folder, files_before_kill);
         assert_eq!(before_edit + sweep(&project, &folder, Mishap::None), whole);
-        let [earlier] = versions::earlier(&folder).try_into().unwrap();
-        assert_eq!(records(&earlier), edited_rows);
+        let [earlier] = History::read(&folder, true, None).earlier.try_into().unwrap();
+        assert_eq!(records(&earlier.folder), edited_rows);
+        if !was_killed {
+            return assert!(files_before_kill > 10);
+        }
     }
 }

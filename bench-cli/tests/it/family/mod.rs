@@ -5,6 +5,7 @@
 mod checks;
 mod sample;
 mod subject;
+mod versions;
 
 use bench_sweep::spec::Limits;
 use bench_test::causes::Habit;

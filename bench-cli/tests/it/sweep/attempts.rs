@@ -32,7 +32,7 @@ fn a_failure_that_does_not_repeat_alone_is_shown_everywhere_and_leaves_the_sweep
     let place = Place::new();
     let (status, said) = sweep(&place, " 2 ", "--max-latency 1s");
     assert_eq!(status, 4, "{said}");
-    assert!(said.contains(" 2/3 ") && said.contains("--force --jobs 1 --maelstrom "), "{said}");
+    assert!(said.contains(" 2/3 ") && said.contains("--out out-2 --jobs 1 --maelstrom "), "{said}");
     let log = said.lines().find_map(|line| line.trim().strip_prefix("log: ")).unwrap();
     assert!(log.contains("-failed/") && place.path(log).exists(), "{said}");
     assert!(place.records().iter().all(|record| record.is_ok()));

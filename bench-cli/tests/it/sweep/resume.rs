@@ -112,7 +112,7 @@ fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
         let refused = sweep(more).output().unwrap();
         let said = stderr(&refused);
         assert_eq!(refused.status.code(), Some(1), "{said}");
-        assert!(said.contains("node was modified at") && said.contains("--force to start over"), "{said}");
+        assert!(said.contains("node was modified at") && !said.contains("--force"), "{said}");
         // The error ends with the command that starts over.
         let restart = said.trim_end().lines().last().unwrap().trim_start();
         assert!(restart.starts_with(&format!("{} sweep --bin ./node ", common::called())), "{said}");
@@ -135,7 +135,7 @@ fn resuming_runs_that_are_older_than_bench_cli_warns() {
         ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--batch-timeouts", "50"];
     let sweep = || place.bench(&args).args(["--repetitions", "1"]).output().unwrap();
     assert!(sweep().status.success());
-    assert!(stderr(&sweep()).contains("the only run is done already"));
+    assert!(stderr(&sweep()).contains("the runs are done already"));
     let csv = place.path("out/sweep.csv");
     let text = fs::read_to_string(&csv)
         .unwrap()

@@ -17,7 +17,7 @@ use bench_sweep::analysis::passing::Judgement;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::runs::{FailureKind, Searcher};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::distinct;
+use bench_sweep::spec::names::{distinct, first_names};
 use bench_test::options::usage::PROGRAM;
 use std::path::Path;
 
@@ -40,11 +40,20 @@ pub enum Line {
 }
 
 impl Line {
+    /// Replaces a command that would be refused, or would run other code than the sweep has measured.
+    pub fn for_current_node(&self, conclusions: &Conclusions<'_>) -> Line {
+        match self {
+            Line::Prose(_) => self.clone(),
+            _ if conclusions.runs().changed_files.is_empty() => self.clone(),
+            Line::Patch(name) => Line::Prose(format!("    {name} is for the earlier source")),
+            _ => Line::Prose("    first restore the earlier source".to_owned()),
+        }
+    }
     /// Returns the line for a reader in the node's folder.
     pub(crate) fn text(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
         let folder = runs.patch_base.as_ref().map_or(&runs.folder, |base| &base.sweep);
-        match self {
+        match &self.for_current_node(conclusions) {
             Line::Prose(text) | Line::Command(text) => text.clone(),
             Line::Patch(name) => format!("git apply {}", shell::path(&folder.join(name))),
             Line::Resume(flags) => resume_command(conclusions, folder, flags),
@@ -81,6 +90,7 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
     };
     lines.extend(unfinished::lines(conclusions));
     lines.extend(disclaimers(conclusions).map(Line::Prose));
+    lines.extend(changed_files(conclusions));
     lines
 }
 
@@ -88,7 +98,17 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
 pub fn so_far(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = [decided(conclusions), outlook_lines(conclusions)].concat();
     lines.extend(unfinished::sentence("This answer", conclusions).map(Line::Prose));
+    lines.extend(changed_files(conclusions));
     lines
+}
+
+fn changed_files(conclusions: &Conclusions<'_>) -> Option<Line> {
+    let files = first_names(&conclusions.runs().changed_files, 3);
+    (!files.is_empty()).then(|| {
+        Line::Prose(format!(
+            "The node has changed since this sweep began ({files}). These results are of the earlier code."
+        ))
+    })
 }
 
 /// Returns what follows the verdicts on the node itself: the forecasts, or how to get them.

@@ -1,21 +1,34 @@
-//! How a design has changed, with each version at its own answer.
+//! How a design has changed.
 
 use bench_sweep::analysis::Metric;
-use bench_sweep::analysis::compare::answers::{Answer, Change, Significance, Step};
+use bench_sweep::analysis::compare::NEGLIGIBLE;
+use bench_sweep::analysis::compare::answers::{Basis, Change, Side};
+use bench_sweep::analysis::compare::step::{Significance, Step};
 
 use crate::tables::medians;
 
+const METRICS: [Metric; 2] = [Metric::MsgsPerOp, Metric::P50];
+
 /// Words the figures within the last of the limits, and each verdict that has changed:
-/// `4.65 → 0.84 msgs/op, median 878 → 861 ms (within the noise); 3d: missed → passed`.
+/// `timeout 200 → 640 ms, 4.65 → 0.84 msgs/op, median 878 → 861 ms (median within the noise); 3d: missed → passed`.
 pub fn line(changes: &[Change<'_>]) -> Option<String> {
-    let steps: Vec<String> = changes.last()?.steps().iter().map(step).collect();
-    let mut clauses = Vec::from_iter((!steps.is_empty()).then(|| steps.join(", ")));
-    for Change { limits, before, after } in changes.iter().filter(|change| !change.limits.is_empty()) {
-        let [before, after] = [before, after].map(verdict);
-        let name = limits.goal().challenge.unwrap_or("limits");
-        if before != after {
+    let last = changes.last()?;
+    let steps = last.steps(&METRICS, NEGLIGIBLE);
+    let mut clauses = Vec::new();
+    if !steps.is_empty() {
+        let figures: Vec<String> = timeouts(last).into_iter().chain(steps.iter().map(figure)).collect();
+        clauses.push(figures.join(", ") + &reservation(&steps));
+    }
+    for change in changes.iter().filter(|change| !change.limits.is_empty()) {
+        let [before, after] = [&change.before, &change.after].map(verdict);
+        let name = change.limits.goal().challenge.unwrap_or("limits");
+        // At one timeout, the number of runs can make the difference between undecided and passed.
+        let has_begun_to_fail = change.after.has_failed() && !change.before.has_failed();
+        let is_mended = change.before.has_failed() && change.after.verdict.is_recommended;
+        let is_decided = change.basis == Basis::Answers || has_begun_to_fail || is_mended;
+        if before != after && is_decided {
             clauses.push(format!("{name}: {before} → {after}"));
-        } else if steps.is_empty() {
+        } else if before == after && steps.is_empty() {
             clauses.push(format!("{name}: still {after}"));
         }
     }
@@ -24,27 +37,57 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
 
 /// Like [`line()`], as the verdict on two sweeps with these labels.
 pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<String> {
-    let messages = changes.last()?.steps().into_iter().find(|step| step.metric == Metric::MsgsPerOp);
+    let last = changes.last()?;
+    let messages = last.steps(&METRICS, NEGLIGIBLE).into_iter().find(|step| step.metric == Metric::MsgsPerOp);
     let finding = match messages.filter(|step| step.significance == Significance::BeyondNoise) {
         Some(step) if step.after > step.before => format!("{other} needs more messages than {first}"),
         Some(_) => format!("{other} needs fewer messages than {first}"),
         None => format!("from {first} to {other}"),
     };
-    Some(format!("At their answers, {finding}: {}.", line(changes)?))
+    let basis = match last.basis {
+        Basis::Answers => "At their answers",
+        Basis::EqualTimeouts => "At a timeout that both have",
+    };
+    Some(format!("{basis}, {finding}: {}.", line(changes)?))
 }
 
-fn step(&Step { metric, before, after, significance }: &Step) -> String {
-    let remark = match significance {
-        Significance::BeyondNoise => "",
-        Significance::WithinNoise => " (within the noise)",
-        Significance::Unknown => " (single runs)",
-    };
+/// Names the timeouts of both sides, unless neither has one.
+fn timeouts(change: &Change<'_>) -> Option<String> {
+    Some(match (change.before.batch_timeout_ms(), change.after.batch_timeout_ms()) {
+        (None, None) => return None,
+        (Some(before), Some(after)) if before == after => format!("at {after} ms"),
+        (Some(before), Some(after)) => format!("timeout {before} → {after} ms"),
+        (None, Some(after)) => format!("no batching → timeout {after} ms"),
+        (Some(before), None) => format!("timeout {before} ms → no batching"),
+    })
+}
+
+fn figure(&Step { metric, before, after, .. }: &Step) -> String {
     match metric {
-        Metric::MsgsPerOp => format!("{before:.2} → {after:.2} msgs/op{remark}"),
-        _ => format!("{} {before:.0} → {after:.0} ms{remark}", metric.def().label),
+        Metric::MsgsPerOp => format!("{before:.2} → {after:.2} msgs/op"),
+        _ => format!("{} {before:.0} → {after:.0} ms", metric.def().label),
     }
 }
 
-fn verdict(answer: &Answer<'_>) -> &'static str {
-    medians::verdict_in_a_word(&answer.verdict, answer.runs[0].run.has_batcher())
+/// Says in brackets which of the figures prove no change.
+fn reservation(steps: &[Step]) -> String {
+    if steps.iter().any(|step| step.significance == Significance::Unknown) {
+        return " (single runs)".to_owned();
+    }
+    let mut remarks = Vec::new();
+    for (significance, remark) in [
+        (Significance::WithinNoise, "within the noise"),
+        (Significance::OfTimeouts, "explained by the timeouts"),
+    ] {
+        match Vec::from_iter(steps.iter().filter(|step| step.significance == significance))[..] {
+            [] => {}
+            [only] => remarks.push(format!("{} {remark}", only.metric.def().label)),
+            _ => remarks.push(format!("both {remark}")),
+        }
+    }
+    if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join(", ")) }
+}
+
+fn verdict(side: &Side<'_>) -> &'static str {
+    medians::verdict_in_a_word(&side.verdict, side.run().has_batcher())
 }

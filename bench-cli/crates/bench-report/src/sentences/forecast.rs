@@ -91,7 +91,7 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
         .filter(|_| matches!(abridged, Some(Abridged::Fails | Abridged::NoBatchTimeout)));
     let Some(node) = decision.as_it_is().or(only) else { return Vec::new() };
     if let Some(failed) = node.failure {
-        let command = conclusions.runs().test_command(&failed.run);
+        let command = conclusions.runs().test_command(failed);
         return command
             .into_iter()
             .flat_map(|it| [Line::Prose("To see it:".to_owned()), Line::Command(it)])

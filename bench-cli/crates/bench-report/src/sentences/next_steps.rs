@@ -30,8 +30,8 @@ pub(super) fn all(
     if conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky) {
         return steps;
     }
-    // The forecast is the next step.
-    if conclusions.with_batcher().is_some() {
+    // The forecast is the next step. Once the node has changed, a new sweep is.
+    if conclusions.with_batcher().is_some() || !conclusions.runs().changed_files.is_empty() {
         return steps;
     }
     if let Some(command) =
@@ -71,7 +71,8 @@ pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) 
     let is_unfit = conclusions.decisions().any(|(_, decision)| decision.unfitness().is_some());
     let has_other_way =
         conclusions.with_batcher().is_some() || conclusions.runs().gaps.abridged.is_some() && !is_too_close;
-    if is_flaky || is_unfit || has_other_way || !conclusions.missing().is_empty() {
+    let is_outdated = !conclusions.runs().changed_files.is_empty();
+    if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;
     }
     let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());

@@ -7,7 +7,10 @@ use bench_test::runner::budget::Ending;
 
 /// Says what the run proves, and what to do. Returns `None` unless a storm has ended the sweep.
 pub fn verdict(runs: &SweepRuns, limits: &Limits) -> Option<String> {
-    if runs.gaps.abridged != Some(Abridged::Storm) {
+    let has_only_storms = runs.gaps.abridged.is_some()
+        && !runs.grid().is_empty()
+        && runs.grid().iter().all(|row| row.storm().is_some());
+    if runs.gaps.abridged != Some(Abridged::Storm) && !has_only_storms {
         return None;
     }
     let record = runs.storm()?;

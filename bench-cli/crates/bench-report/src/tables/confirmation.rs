@@ -72,7 +72,7 @@ pub fn verdict(confirmations: &[Confirmation<'_>]) -> &'static str {
     } else if confirmations.iter().any(Confirmation::is_refuted) {
         "not confirmed: some runs did not stay below their limits"
     } else {
-        "undecided: some runs were late or have no result; --force repeats them"
+        "undecided: some runs were late or have no result; repeat them with another --out"
     }
 }
 

@@ -25,7 +25,9 @@ pub(crate) fn heading(ranking: &Ranking<'_>) -> String {
 
 pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     let mut metrics = [COSTS, &[MetricDef::MEDIAN, MetricDef::MAX]].concat();
-    metrics.retain(|metric| entries.iter().any(|entry| entry.median(metric).is_some()));
+    metrics.retain(|metric| {
+        entries.iter().any(|entry| entry.median(metric).is_some() || figure(entry, metric).is_some())
+    });
     let labels: Vec<&str> = metrics.iter().map(|metric| metric.label).collect();
     let mut sheet =
         Sheet::new(&[&["sweep", CONFIGURATION], labels.as_slice(), &[VERDICT, PARTITIONS]].concat());
@@ -33,9 +35,7 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     for entry in entries {
         let mut row = vec![entry.sweep.to_owned(), entry.name.clone()];
         for metric in &metrics {
-            let median =
-                entry.median(metric).filter(|_| *metric != MetricDef::BYTES_PER_OP || !is_forecast(entry));
-            row.push(median.map_or_else(|| "–".to_owned(), |median| metric.show(median)));
+            row.push(figure(entry, metric).unwrap_or_else(|| "–".to_owned()));
         }
         row.push(verdict(entry).unwrap_or_default());
         row.push(entry.partitioned.map_or("–", outcome).to_owned());
@@ -48,6 +48,17 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
         sheet.remove(VERDICT);
     }
     sheet
+}
+
+fn figure(entry: &Entry<'_>, metric: &'static MetricDef) -> Option<String> {
+    match entry.median(metric) {
+        Some(_) if metric == MetricDef::BYTES_PER_OP && is_forecast(entry) => None,
+        Some(median) => Some(metric.show(median)),
+        None if metric == MetricDef::MSGS_PER_OP => {
+            Some(format!("≥ {}", entry.runs.iter().find_map(|run| run.min_msgs_per_op())?.floor()))
+        }
+        None => None,
+    }
 }
 
 /// Puts all `rankings` into one narrow table, which `plot` can read back. If they have titles, a column tells them apart.
@@ -113,6 +124,7 @@ fn is_forecast(entry: &Entry<'_>) -> bool {
 fn verdict(entry: &Entry<'_>) -> Option<String> {
     match &entry.verdict {
         _ if entry.has_failed_elsewhere => Some(Verdict::Fail.label().to_owned()),
+        Some(_) if entry.lack.is_some() => Some("unfinished".to_owned()),
         Some(verdict) => Some(medians::verdict_or_forecast(verdict, is_forecast(entry))),
         None => (!entry.is_eligible()).then(|| Verdict::Fail.label().to_owned()),
     }

@@ -264,7 +264,7 @@ impl NodeProcess {
         self.status().is_some_and(|status| status.signal() == Some(Signal::KILL.as_raw()))
     }
 
-    fn status(&mut self) -> Option<ExitStatus> {
+    pub(crate) fn status(&mut self) -> Option<ExitStatus> {
         match &mut self.execution {
             Execution::Real(process) => process.status(),
             Execution::Simulated(process) => process.status(),

@@ -18,6 +18,8 @@ pub mod answers;
 mod bytes;
 mod pairing;
 mod standing;
+#[doc(hidden)]
+pub mod step;
 mod t_test;
 
 use bench_test::few::SortFew as _;

@@ -76,7 +76,8 @@ impl Judge {
 fn judge_repetitions(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) -> Judgement {
     let evidence = limits.evidence(runs.iter().copied());
     if evidence.is_empty() {
-        return Judgement::NoEvidence;
+        let has_too_many = runs.iter().any(|run| run.is_storm_beyond(limits));
+        return if has_too_many { Judgement::Missed } else { Judgement::NoEvidence };
     }
     if evidence.iter().any(|run| !run.is_ok()) {
         return Judgement::Failed;

@@ -50,13 +50,18 @@ pub(crate) fn has_idle_timer(runs: &[&RunRecord]) -> bool {
 pub(super) fn routes_show_idle_timer(runs: &[&RunRecord]) -> bool {
     /// A value that waits for a timer waits half its period on average. This is a tenth of that.
     const MAX_SHARE: f64 = 0.05;
-    let is_idle = |record: &&RunRecord| {
-        let waited_ms = routes(record).map(|routes| routes.median.waited_ms);
-        let times = waited_ms.zip(record.batch_timeout_ms());
-        record.strategy().is_none()
-            && times.is_some_and(|(waited, timeout)| (waited as f64) < MAX_SHARE * timeout as f64)
-    };
-    !runs.is_empty() && runs.iter().all(is_idle)
+    /// If the timer equals the network's latency, most requests are delivered just before a tick, and only a few values
+    /// wait for a whole period.
+    const MAX_SHARE_OF_SLOWEST: f64 = 0.5;
+    !runs.is_empty()
+        && runs.iter().all(|record| {
+            let (Some(routes), Some(timeout_ms)) = (routes(record), record.batch_timeout_ms()) else {
+                return false;
+            };
+            record.strategy().is_none()
+                && (routes.median.waited_ms as f64) < MAX_SHARE * timeout_ms as f64
+                && (routes.slowest.cost.waited_ms as f64) < MAX_SHARE_OF_SLOWEST * timeout_ms as f64
+        })
 }
 
 impl<'a> Series<'a> {

@@ -129,8 +129,7 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
     let older = confirming.records.iter().filter(|record| record.measured.started_at < newest).count();
     ensure!(
         older == 0,
-        "{} in {} {} older than the newest run in {}, and cannot confirm that sweep; --force starts over, \
-         --out takes another folder",
+        "{} in {} {} older than the newest run in {}, and cannot confirm that sweep; give another folder with --out",
         count(older, "run"),
         confirming.csv.display(),
         are(older),

@@ -119,7 +119,7 @@ pub fn merge_reporting(
         let stored = SweepPart::from_records(out, records, inferred.as_ref())?;
         widest
             .ensure_compatible(&stored)
-            .context("cannot merge into the existing rows (--force replaces them)")?;
+            .context("cannot merge into the existing rows ; give another --out")?;
         earlier = stored.records;
     }
     let mut replaced = Vec::new();

@@ -132,9 +132,10 @@ fn check_unmet(
         let missing: Vec<String> = unmet.iter().filter_map(|one| missing_metric(one)).collect();
         // A value or a run that is missing may yet meet the limits.
         let is_certain = if condition == UNMET { missing.is_empty() } else { missing.len() < unmet.len() };
+        let is_disproved = !unmet.is_empty() && unmet.iter().all(|decision| is_disproved_by_storm(decision));
         match missing.into_iter().next() {
             Some(missing) if !is_certain => checks.doubt(missing, sweep.repeated()),
-            _ if !is_whole => {}
+            _ if !is_whole && !is_disproved => {}
             _ if is_met_somewhere => {
                 failures.extend(titles.iter().map(|one| format!("no configuration meets {one}")))
             }
@@ -152,6 +153,11 @@ fn check_unmet(
             format!("{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}")
         }
     }
+}
+
+/// Returns whether a node without a timeout was stopped with too many messages. No further run could make it pass.
+fn is_disproved_by_storm(decision: &Decision<'_>) -> bool {
+    decision.as_it_is().is_some_and(|node| node.runs.iter().any(|run| run.is_storm_beyond(decision.limits())))
 }
 
 fn is_met(decision: &Decision<'_>) -> bool {

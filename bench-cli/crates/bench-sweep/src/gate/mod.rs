@@ -3,12 +3,13 @@
 //! | gate | flag or command |
 //! |---|---|
 //! | `conditions` | `--fail-if` |
-//! | `regression` | `--fail-on-regression` |
+//! | `regression`, `answers` | `--fail-on-regression` |
 //! | `parity` | `parity` |
 //!
 //! A gate records what it checked in [`Checks`], which alone can construct a pass. `failures` says what a failed
 //! attempt does to all of them.
 
+mod answers;
 mod baseline;
 mod conditions;
 mod failures;
@@ -59,6 +60,8 @@ pub struct Command {
     pub text: String,
     /// The directory in which to run it, unless that is the current one.
     pub start: Option<PathBuf>,
+    /// Present if the command would be refused, since the node is no longer that of its sweep: what to do first.
+    pub obstacle: Option<String>,
 }
 
 /// The outcomes of a gate's checks so far.
@@ -77,7 +80,11 @@ struct Checks {
 
 impl Checks {
     fn doubt(&mut self, missing: String, commands: impl IntoIterator<Item = Command>) {
-        self.doubt.get_or_insert_with(|| Doubt { missing, commands: commands.into_iter().collect() });
+        let (commands, refused): (Vec<Command>, Vec<Command>) =
+            commands.into_iter().partition(|command| command.obstacle.is_none());
+        let obstacles = refused.into_iter().filter_map(|command| command.obstacle);
+        let missing = [missing].into_iter().chain(obstacles).collect::<Vec<_>>().join("; ");
+        self.doubt.get_or_insert(Doubt { missing, commands });
     }
 
     /// Answers. A failure stands whatever is missing; a pass needs a value that passed, and no doubt.

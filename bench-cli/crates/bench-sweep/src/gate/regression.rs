@@ -6,10 +6,11 @@
 use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
-use super::{Checks, Gate, GatedSweep, Required};
+use super::{Checks, Gate, GatedSweep, Required, answers};
 use crate::analysis::MetricDef;
 use crate::analysis::SweepRuns;
 use crate::analysis::advice::{PROOF, Verdict};
+use crate::analysis::compare::answers::have_comparable_rows;
 use crate::analysis::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
 };
@@ -31,6 +32,11 @@ pub fn regression(
     let Some(first) = sweeps.first() else { return Vec::new() };
     let later: Vec<_> = sweeps.iter().map(|one| one.series[1].clone()).collect();
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
+        let is_abridged =
+            [sweeps.before, sweeps.after].iter().any(|sweep| sweep.runs.gaps.abridged.is_some());
+        if is_abridged && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs) {
+            return answers::regression(sweeps.before, sweeps.after, options, limits);
+        }
         let mut checks = Checks::default();
         let shared = sweeps.check(required, &options.figures, &mut checks);
         sweeps.doubt_fewer_runs(&shared, &mut checks);

@@ -7,18 +7,19 @@ use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 
-use super::{Checks, Command};
+use super::{Checks, Command, MAX_NAMED};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
-use crate::campaign::sweep::folder::build_in;
+use crate::campaign::sweep::folder::{build_in, free_folder_beside};
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{SHARDS_FOLDER, StoredSweep, extension};
 use crate::campaign::tune;
 use crate::engine::Backend;
 use crate::record::RunRecord;
 use crate::spec::description::Build;
+use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 
@@ -106,7 +107,7 @@ impl<'a> GatedSweep<'a> {
     /// Replaces the command that finishes the sweep, for a caller that knows a better one.
     pub fn finished_by(mut self, text: String) -> GatedSweep<'a> {
         if let Progress::Unfinished(unfinished) = &mut self.progress {
-            unfinished.command = Command { text, start: None };
+            unfinished.command = Command { text, start: None, obstacle: None };
         }
         self
     }
@@ -185,14 +186,21 @@ impl<'a> GatedSweep<'a> {
                 let whole = shards.and_then(Path::parent).filter(|whole| *whole != Path::new(""));
                 let text = format!("{PROGRAM} merge {}", shell::path(whole.unwrap_or(Path::new("."))));
                 let missing = format!("{name} has only shard {shard} of the runs; gate the merged sweep");
-                checks.doubt(missing, shards.map(|_| Command { text, start: None }));
+                checks.doubt(missing, shards.map(|_| Command { text, start: None, obstacle: None }));
             }
             Progress::Unknown { is_torn: true } => {
                 checks.doubt(format!("the last row of {name} is cut off"), self.repeated());
             }
             Progress::Finished | Progress::Unknown { .. } if unmeasured > 0 => checks.doubt(
                 format!("the runner failed in {} of {name}", count(unmeasured, "run")),
-                self.repeated(),
+                // Resuming repeats such runs, unless they were storms.
+                if self.spec.is_some()
+                    && !self.records.iter().any(|run| run.storm().is_some() && !run.was_cut_short())
+                {
+                    Some(self.with_flags(""))
+                } else {
+                    self.repeated()
+                },
             ),
             Progress::Finished | Progress::Unknown { .. } => {}
         }
@@ -216,14 +224,23 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
-    /// Returns the command that measures all configurations again.
+    /// Returns the command that measures all configurations again, in a new folder.
     pub(super) fn repeated(&self) -> Option<Command> {
         self.repeated_with("")
     }
 
     pub(super) fn repeated_with(&self, flags: &str) -> Option<Command> {
         let mut command = match self.spec {
-            Some(_) => self.with_flags(" --force"),
+            Some(_) => {
+                let folder = if self.folder.file_name().is_some() {
+                    self.folder.clone()
+                } else {
+                    self.folder.canonicalize().ok()?
+                };
+                let [old, new] =
+                    [&self.folder, &free_folder_beside(&folder)].map(|folder| shell::path(folder));
+                self.to_command(format!("{PROGRAM} sweep --spec {old} --out {new}"))
+            }
             None => self.command(&self.plan()?),
         };
         command.text.push_str(flags);
@@ -278,14 +295,21 @@ impl<'a> GatedSweep<'a> {
     /// Returns the command that extends this sweep to `plan`, or starts a new sweep if this one has no folder.
     fn command(&self, plan: &SweepSpec) -> Command {
         let folder = self.folder.display().to_string();
-        Command {
-            text: plan.command(self.spec.map(|spec| (spec, folder.as_str()))),
-            start: self.start.clone(),
-        }
+        self.to_command(plan.command(self.spec.map(|spec| (spec, folder.as_str()))))
     }
 
     pub(super) fn with_flags(&self, flags: &str) -> Command {
-        let text = format!("{PROGRAM} sweep --spec {0} --out {0}{flags}", shell::path(&self.folder));
-        Command { text, start: self.start.clone() }
+        self.to_command(format!("{PROGRAM} sweep --spec {0} --out {0}{flags}", shell::path(&self.folder)))
+    }
+
+    fn to_command(&self, text: String) -> Command {
+        let changed = first_names(&self.runs.changed_files, MAX_NAMED);
+        let obstacle = (!changed.is_empty()).then(|| {
+            format!(
+                "to add runs to {}, first restore its earlier source, which has changed ({changed})",
+                self.name
+            )
+        });
+        Command { text, start: self.start.clone(), obstacle }
     }
 }

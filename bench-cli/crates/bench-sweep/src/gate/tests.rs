@@ -266,7 +266,7 @@ fn lateness_puts_in_doubt_only_a_regression_that_it_can_explain() {
         late
     };
     assert_says(&compared(&steady("old"), &late(1.0)), "pass");
-    assert_says(&compared(&steady("old"), &late(1.05)), "undecided: hub is worse…late runs…--force");
+    assert_says(&compared(&steady("old"), &late(1.05)), "undecided: hub is worse…late runs…-2");
     assert_says(&compared(&steady("old"), &late(1.3)), "fail");
     assert_says(&compared(&steady("old"), &ended(late(1.0), 200, &[1], Status::LostValues)), "fail");
 }

@@ -63,8 +63,9 @@ pub(crate) fn read(folder: &Path) -> anyhow::Result<Vec<Replaced>> {
         Err(error) => Err(error.into()),
         Ok(text) => parse(&text),
     };
-    attempts
-        .with_context(|| format!("cannot read {}; restore it, or start over with --force", path.display()))
+    attempts.with_context(|| {
+        format!("cannot read {}; restore it, or give another --out or --name", path.display())
+    })
 }
 
 fn parse(text: &str) -> anyhow::Result<Vec<Replaced>> {

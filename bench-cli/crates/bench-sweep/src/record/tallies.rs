@@ -5,6 +5,7 @@ use bench_test::runner::budget::Tally;
 
 use super::side_table::SideRow;
 use super::{RunRecord, Status, cell};
+use crate::spec::Limits;
 
 /// The name of the file in the folder of a sweep.
 pub const TALLIES_FILE: &str = "tallies.csv";
@@ -65,6 +66,11 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn min_msgs_per_op(&self) -> Option<f64> {
         Some(self.storm()?.messages as f64 / max_operations(self.settings()))
+    }
+
+    /// Returns whether the run was stopped with more messages than `limits` allow a whole one.
+    pub(crate) fn is_storm_beyond(&self, limits: &Limits) -> bool {
+        self.min_msgs_per_op().zip(limits.msgs_per_op).is_some_and(|(at_least, limit)| at_least >= limit)
     }
 
     /// Returns the factor from the msgs/op of this short run to those of a run with `stretch` times its operations.

@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 
 use super::file::{NodeTable, SpecFile};
+use super::parameter::STRATEGY;
 use super::{Parameter, RunSpec, SweepSpec};
 use crate::recent;
 
@@ -181,7 +182,7 @@ impl Description {
     /// Lays this description over what a resumed sweep keeps of its `stored` one.
     ///
     /// The seed, the limits, the axis and the like carry over. The node and the settings do not, so that a command with
-    /// other ones is refused.
+    /// other ones is refused. Only a command that names no node at all gets the stored source.
     pub fn resuming(mut self, stored: Description) -> Description {
         let Description { file, build, order: _ } = stored;
         // The engine is that of the recorded runs, which `--engine auto` keeps too.
@@ -196,7 +197,12 @@ impl Description {
             parameters: _,
             extends: _,
         } = file;
-        let NodeTable { label, bin: _, args: _, env: _ } = node;
+        let NodeTable { label, bin, args: _, env: _ } = node;
+        let names_node = self.file.node.bin.is_some() || self.file.parameters.contains_key(STRATEGY);
+        if !names_node && build.source.is_some() {
+            self.file.node.bin = bin;
+            self.build.source = Some(SourceTable::default());
+        }
         self.build.start_date = build.start_date;
         if x.is_some() {
             // The stored axis stays even if this command alone does not vary it; see `resume::extended`.

@@ -30,7 +30,7 @@ mod seed;
 pub mod shard;
 pub mod sweep;
 pub use bench_test::options::template;
-mod test_command;
+pub(crate) mod test_command;
 
 pub use bench_test::options::node::Node;
 pub use limits::Limits;

@@ -10,20 +10,28 @@ use bench_test::options::usage::{differing_flags, node_flags};
 use super::parameter::BATCH_TIMEOUT;
 use super::{Limits, SweepSpec};
 
+/// What a command needs to repeat one run.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Repetition {
+    pub seed: Option<u64>,
+    /// Whether the run has failed for a finding that Maelstrom overlooks.
+    pub is_strict: bool,
+}
+
 impl SweepSpec {
     /// Returns a shell command that tests the sweep's first configuration, or `None` for the bundled node.
     /// `program` is the name of the bench-cli executable, quoted for a shell. If `limits` belong to a
     /// challenge, the command runs that challenge.
     pub fn test_command(&self, program: &str, limits: &Limits) -> Option<String> {
-        self.seeded_test_command(program, limits, None)
+        self.repeating_test_command(program, limits, Repetition::default())
     }
 
-    /// Like [`SweepSpec::test_command`], for the one run that has `seed`.
-    pub(crate) fn seeded_test_command(
+    /// Like [`SweepSpec::test_command`], for one run.
+    pub(crate) fn repeating_test_command(
         &self,
         program: &str,
         limits: &Limits,
-        seed: Option<u64>,
+        Repetition { seed, is_strict }: Repetition,
     ) -> Option<String> {
         let Node::Program(bin) = &self.node else { return None };
         let run = self.first_run().ok()?;
@@ -35,11 +43,18 @@ impl SweepSpec {
             }
             None => {
                 words.extend(["-w".to_owned(), run.settings.workload.to_string()]);
-                Settings { workload: run.settings.workload, ..maelstrom_defaults() }
+                // Without this flag, the nodes are n1 to n5, and not n0 to n4.
+                words.extend(["--node-count".to_owned(), run.settings.node_count.to_string()]);
+                Settings {
+                    workload: run.settings.workload,
+                    node_count: run.settings.node_count,
+                    ..maelstrom_defaults()
+                }
             }
         };
         words.extend(differing_flags(&run.settings, &implied));
         words.extend(seed.into_iter().flat_map(|seed| ["--seed".to_owned(), seed.to_string()]));
+        words.extend(is_strict.then(|| "--strict".to_owned()));
         words.extend((self.engine != EngineKind::Simulated).then(|| "--real-time".to_owned()));
         // If a placeholder already passes the batch timeout to the node, omit the variable `BATCH_TIMEOUT_MS`.
         let mut variables = if self.mentions(BATCH_TIMEOUT) { run.env.clone() } else { run.environment() };

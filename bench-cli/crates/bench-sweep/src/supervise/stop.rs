@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-/// How long Slurm may take between its signals to two processes of one job.
+/// How long a supervisor may take from its signal to a node until that to the sweep, apart from the other nodes.
 const SIGNAL_GAP: Duration = Duration::from_secs(3);
+const SIGNAL_GAP_PER_NODE: Duration = Duration::from_millis(100);
 
 /// How urgently runs must stop, in increasing order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,9 +48,12 @@ impl StopSignal {
     }
 }
 
-/// Returns whether a crash is the work of Slurm. To end a job, it signals each of its processes in turn, so a node may
-/// die before the sweep is asked to stop.
-pub(crate) async fn is_job_being_cancelled(mut stop: StopSignal) -> bool {
-    let is_in_job = std::env::var_os("SLURM_JOB_ID").is_some();
-    is_in_job && tokio::time::timeout(SIGNAL_GAP, stop.at_least(Stop::Soon)).await.is_ok()
+/// Returns whether a crash among `nodes` is the work of a supervisor. To end a job, that signals each of its processes
+/// in turn, so a node may die before the sweep is asked to stop.
+///
+/// Only a node that `was_terminated` is worth the wait, but in a Slurm job any node may have caught its signal.
+pub(crate) async fn is_job_being_cancelled(mut stop: StopSignal, nodes: usize, was_terminated: bool) -> bool {
+    let is_suspect = was_terminated || std::env::var_os("SLURM_JOB_ID").is_some();
+    let gap = if is_suspect { SIGNAL_GAP + SIGNAL_GAP_PER_NODE * nodes as u32 } else { Duration::ZERO };
+    tokio::time::timeout(gap, stop.at_least(Stop::Soon)).await.is_ok()
 }

@@ -44,7 +44,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     ("doctor", "--for --budget", "does not search; leave it out"),
     ("sweep", "--for --budget", "executes all its runs; use --runs or --sample for fewer, or tune --for"),
     ("tune", "--fail-if", "fails if no configuration meets the limits; use --limit or --max-msgs-per-op"),
-    ("tune", "--retry-failed", "chooses its runs itself; leave it out, or start over with --force"),
+    ("tune", "--retry-failed", "chooses its runs itself; leave it out, or give another --name"),
     (
         "doctor sweep tune",
         "--strict",

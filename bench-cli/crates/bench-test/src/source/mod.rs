@@ -9,6 +9,7 @@
 
 mod builds;
 pub(crate) mod cache;
+mod commit;
 mod constant;
 mod copy;
 mod experiment;
@@ -35,6 +36,7 @@ use std::sync::{Mutex, Once, OnceLock};
 use anyhow::Context as _;
 
 pub use self::cache::clean_up;
+pub use self::commit::Commit;
 use self::constant::Constant;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
 use self::other_files::Survey;

@@ -95,7 +95,7 @@ impl Drop for Survey {
         if let Some((file, _)) = self.live.iter().find(|(file, before)| modified(file) != **before) {
             errln!(
                 "warning: {} has changed during this command, and the node has no copy of it. If the node reads it, \
-                 the runs differ; repeat them with --force",
+                 the runs differ; repeat them with another --name",
                 shown(file).display()
             );
         }
@@ -136,7 +136,7 @@ fn live_files(project: &Project) -> Vec<PathBuf> {
                 files.extend(below);
             }
             None => errln!(
-                "warning: {} has too many files to notice an edit; if the node reads them, give --force after one",
+                "warning: {} has too many files to notice an edit; if the node reads them, give another --name after one",
                 shown(&folder).display()
             ),
         }

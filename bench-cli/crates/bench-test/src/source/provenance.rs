@@ -8,14 +8,18 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 
 use super::cache::digest;
-use super::constant::Constant;
+use super::constant::{self, Constant};
 use super::other_files::{OtherFiles, Survey, modified};
 use super::references::is_build_file;
+use super::snapshot::MAX_FILE_BYTES;
 use super::tokens::Language;
 use super::tree::parent;
-use super::{Edit, Source, relative};
+use super::{Anchor, Edit, File, Source, relative};
 use crate::errln;
 use crate::options::value::Value;
+
+/// Stands among the names of files for the build command.
+const BUILD_COMMAND: &str = "--build";
 
 /// A digest of each file that the node is made of, by its path from the source's folder. The varied constants are left
 /// out, so that a sweep resumes after its patch is applied.
@@ -24,6 +28,8 @@ pub struct Provenance {
     /// False in folders of releases that stored only the files which their scan had found.
     #[serde(default)]
     is_whole: bool,
+    /// The source's folder, from the directory of the sweep's command. `None` in folders of earlier releases.
+    folder: Option<PathBuf>,
     /// The code, the files that it names, its build files and the build command.
     files: BTreeMap<String, String>,
     /// The rest of the node's copy. `None` in folders of releases that did not store it.
@@ -65,7 +71,53 @@ impl Provenance {
         [changed, new_or_gone].concat()
     }
 
-    fn names(&self) -> impl Iterator<Item = &String> {
+    pub fn folder(&self) -> Option<&Path> {
+        self.folder.as_deref()
+    }
+
+    /// Returns whether `folder` has any of the code.
+    pub fn has_code_in(&self, folder: &Path) -> bool {
+        self.files.keys().any(|name| folder.join(name).is_file())
+    }
+
+    /// Like [`Provenance::differences`], for the files that are in `folder` now. It starts no toolchain, and so misses a
+    /// new file that no other names.
+    pub fn differences_in(&self, folder: &Path, varied: &[Anchor]) -> Vec<String> {
+        let code: Vec<File> = self
+            .files
+            .keys()
+            .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
+            .collect();
+        let constants = constant::scan(&code);
+        let varied = varied.iter().filter_map(|anchor| anchor.find_in(&code, &constants));
+        let edits: Vec<Edit> = varied.flat_map(|varied| neutral(&varied.constant)).collect();
+        let inputs = self.others.iter().flat_map(|others| &others.inputs);
+        let mut differences = Vec::new();
+        for (name, stored) in self.files.iter().chain(inputs).filter(|(name, _)| *name != BUILD_COMMAND) {
+            let path = folder.join(name);
+            let bytes =
+                match (code.iter().position(|file| file.path == Path::new(name)), path.symlink_metadata()) {
+                    (Some(index), _) => {
+                        code[index].edited(&Vec::from_iter(edits.iter().filter(|edit| edit.file == index)))
+                    }
+                    (None, Ok(file)) if file.is_file() && file.len() <= MAX_FILE_BYTES => {
+                        fs::read(path).unwrap_or_default()
+                    }
+                    // Links and large files have digests of other kinds.
+                    (None, Ok(_)) => continue,
+                    (None, Err(_)) => {
+                        differences.push(format!("{name} is gone"));
+                        continue;
+                    }
+                };
+            if digest([bytes]) != *stored {
+                differences.push(name.clone());
+            }
+        }
+        differences
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
         let others = self.others.iter().flat_map(|others| others.inputs.keys().chain(others.derived.keys()));
         self.files.keys().chain(others)
     }
@@ -94,6 +146,13 @@ fn blank(constant: &Constant) -> Edit {
     Edit { file: constant.file, span: constant.span.clone(), text: "{}".to_owned() }
 }
 
+/// Returns the edits that make a constant the same whatever its value.
+fn neutral(constant: &Constant) -> Vec<Edit> {
+    // A patch may change the unit too, as from `from_secs` to `from_millis`.
+    let edits = constant.ms().and_then(|_| constant.set(&Value::Duration(Duration::from_millis(1))).ok());
+    edits.unwrap_or_else(|| vec![blank(constant)])
+}
+
 impl Source {
     /// Leaves the `file` that describes the sweep out of the provenance, so that the sweep can be extended in it.
     pub fn set_description(&mut self, file: Option<&Path>) {
@@ -105,7 +164,9 @@ impl Source {
         let files = self.named_files();
         let survey =
             self.survey.get_or_init(|| Survey::new(&self.project, &files, self.description.as_deref()));
-        Provenance { is_whole: true, files, others: Some(survey.files.clone()) }
+        let here = std::env::current_dir().and_then(|here| here.canonicalize());
+        let folder = here.ok().map(|here| relative(&self.project.folder, &here));
+        Provenance { is_whole: true, folder, files, others: Some(survey.files.clone()) }
     }
 
     /// Lists the files that were modified after `time`, among those that earlier releases did not cover.
@@ -123,12 +184,6 @@ impl Source {
     /// Returns the digests of the code, the files that it names, its build files and the build command. Stored
     /// sweeps rely on exactly this selection.
     fn named_files(&self) -> BTreeMap<String, String> {
-        // A patch may change the unit too, as from `from_secs` to `from_millis`.
-        let neutral = |constant: &Constant| {
-            let edits =
-                constant.ms().and_then(|_| constant.set(&Value::Duration(Duration::from_millis(1))).ok());
-            edits.unwrap_or_else(|| vec![blank(constant)])
-        };
         let edits: Vec<Edit> = self.varied.iter().flat_map(|varied| neutral(&varied.constant)).collect();
         let code: BTreeSet<&PathBuf> = self.project.code.iter().collect();
         let snapshot = &self.project.snapshot;
@@ -157,7 +212,9 @@ impl Source {
         let all = others.chain(self.contents(&edits).map(|(file, bytes)| (&file.path, digest([bytes]))));
         let files =
             all.map(|(file, digest)| (relative(file, &self.project.folder).display().to_string(), digest));
-        files.chain(self.command.iter().map(|command| ("--build".to_owned(), digest([command])))).collect()
+        files
+            .chain(self.command.iter().map(|command| (BUILD_COMMAND.to_owned(), digest([command]))))
+            .collect()
     }
 
     /// Returns whether this is the source of a sweep that has `stored` this digest, in whichever release.

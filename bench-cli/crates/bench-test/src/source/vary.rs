@@ -7,9 +7,8 @@ use std::str::FromStr;
 use anyhow::{bail, ensure};
 use serde::{Deserialize, Serialize};
 
-use super::Source;
-use super::Values;
 use super::constant::{Constant, Form};
+use super::{File, Source, Values};
 use crate::options::shell;
 use crate::options::template::BATCH_TIMEOUT;
 use crate::options::usage::UsageError;
@@ -133,6 +132,36 @@ fn shape(code: &str) -> String {
         .collect::<String>()
         .replace("from_secs(", "from_millis(")
         .replace("time.Second", "time.Millisecond")
+}
+
+impl Anchor {
+    /// Finds the constant in `files`, whose paths are relative to the source's folder.
+    pub(super) fn find_in(&self, files: &[File], constants: &[Constant]) -> Option<Varied> {
+        let mut twins = constants.iter().filter(|constant| {
+            let file = &files[constant.file];
+            file.path == self.file && shape(&file.code(constant, Some("{}"))) == shape(&self.code)
+        });
+        let [number, _] = self.occurrence.unwrap_or([1, 1]);
+        Some(Varied::new(&self.parameter, twins.nth(number.checked_sub(1)?)?, self.unit.as_deref()))
+    }
+}
+
+impl File {
+    fn column(&self, constant: &Constant) -> usize {
+        self.bytes[..constant.span.start].iter().rev().take_while(|byte| **byte != b'\n').count() + 1
+    }
+
+    fn code(&self, constant: &Constant, instead: Option<&str>) -> String {
+        let bytes = &self.bytes;
+        let before = &bytes[constant.span.start + 1 - self.column(constant)..constant.span.start];
+        let value = instead.map_or(&bytes[constant.span.clone()], str::as_bytes);
+        let after = bytes[constant.span.end..].split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let after = String::from_utf8_lossy(after);
+        let after = [" //", " #"]
+            .iter()
+            .fold(&*after, |after, comment| after.split(comment).next().unwrap_or_default());
+        format!("{}{after}", String::from_utf8_lossy(&[before, value].concat())).trim().to_owned()
+    }
 }
 
 impl Source {
@@ -307,28 +336,12 @@ impl Source {
     }
 
     fn column(&self, constant: &Constant) -> usize {
-        self.files[constant.file].bytes[..constant.span.start]
-            .iter()
-            .rev()
-            .take_while(|byte| **byte != b'\n')
-            .count()
-            + 1
+        self.files[constant.file].column(constant)
     }
 
     /// Returns the line of a constant, optionally with other text in its place.
     pub(super) fn code(&self, constant: &Constant, instead: Option<&str>) -> String {
-        let bytes = &self.files[constant.file].bytes;
-        let start = constant.span.start + 1 - self.column(constant);
-        let after = bytes[constant.span.end..].split(|byte| *byte == b'\n').next().unwrap_or_default();
-        let (before, own) = (
-            &bytes[start..constant.span.start],
-            instead.map_or(&bytes[constant.span.clone()], str::as_bytes),
-        );
-        let after = String::from_utf8_lossy(after);
-        let after = [" //", " #"]
-            .iter()
-            .fold(&*after, |after, comment| after.split(comment).next().unwrap_or_default());
-        format!("{}{after}", String::from_utf8_lossy(&[before, own].concat())).trim().to_owned()
+        self.files[constant.file].code(constant, instead)
     }
 
     /// Formats constants as lines with the flag that selects each.

@@ -13,6 +13,7 @@ use crate::error::RunError;
 use crate::process::traced::Start;
 use crate::process::{Host, NodeProcess};
 use crate::runner::clock::Clock;
+use crate::store::termination;
 
 impl Driver<'_> {
     /// Starts a node's process, which begins to run at `at` in simulated time.
@@ -122,6 +123,9 @@ impl Driver<'_> {
                 // The node's last lines may still be in the pipes.
                 self.read_stdout(node)?;
                 self.read_stderr(node)?;
+                if let Some(status) = self.nodes.process(node).status() {
+                    termination::note(&self.node_logs.with_file_name(""), status);
+                }
                 return Err(RunError::Node {
                     node: self.names.of(node).to_owned(),
                     what: format!("crashed with {end}"),

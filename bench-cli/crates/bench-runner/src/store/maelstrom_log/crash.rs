@@ -44,9 +44,20 @@ pub fn is_slow_start(log: &str) -> bool {
     matches!(error, Some(SetupError::Silent { .. }))
 }
 
-fn node_crash(report: &str, directory: &Path) -> Option<RunError> {
+/// Returns the exit status of the node whose crash a log reports.
+pub(in crate::store) fn crash_status(log: &str) -> Option<i32> {
+    let (_, status, _) = split_crash(without_class(log.rsplit_once(CRASHED)?.1))?;
+    Some(status)
+}
+
+/// Splits the report of a node's crash into the node, its exit status, and the rest.
+fn split_crash(report: &str) -> Option<(&str, i32, &str)> {
     let (node, rest) = report.strip_prefix("Node ")?.split_once(" crashed with exit status ")?;
-    let status: i32 = rest.split('.').next()?.parse().ok()?;
+    Some((node, rest.split('.').next()?.parse().ok()?, rest))
+}
+
+fn node_crash(report: &str, directory: &Path) -> Option<RunError> {
+    let (node, status, rest) = split_crash(report)?;
     // Java reports signal N as 128 + N, and cannot tell it from an exit with that status.
     let what = match status - 128 {
         signal @ 1..=31 => {

@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
+pub(super) use crash::crash_status;
 pub use crash::{crash_in, is_slow_start, reported_crash};
 pub(crate) use refusals::refusals;
 

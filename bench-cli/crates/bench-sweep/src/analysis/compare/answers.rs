@@ -1,150 +1,276 @@
-//! Pairs two designs, each at its own answer. `sweep`, `compare` and `plot` all take the change from here.
+//! Pairs two designs. The line of change, `plot`, `compare` and its gate all take their pair from here.
+//!
+//! Two answers to the same question are a pair. Failing that, the runs of one timeout are. Anything else would credit an
+//! edit with the effect of another timeout, engine or challenge.
 
-use super::t_test::TTest;
-use super::{NEGLIGIBLE, Pair, SIGNIFICANCE};
-use crate::analysis::conclusions::RowVerdict;
+use std::collections::BTreeSet;
+
+use super::step::Step;
 use crate::analysis::conclusions::ranking::standing;
-use crate::analysis::{Metric, SweepRuns, View, conclude};
+use crate::analysis::conclusions::{Candidate, Decision, RowVerdict};
+use crate::analysis::plan::Abridged;
+use crate::analysis::series::has_idle_timer;
+use crate::analysis::{Conclusions, Metric, SweepRuns, View, conclude};
 use crate::record::RunRecord;
-use crate::spec::Limits;
-use crate::stats::groups::Group;
+use crate::spec::{Limits, RunSpec};
 
-const METRICS: [Metric; 2] = [Metric::MsgsPerOp, Metric::P50];
+/// A design at one configuration.
+#[derive(Clone, Debug)]
+pub struct Side<'a> {
+    pub runs: Vec<&'a RunRecord>,
+    pub verdict: RowVerdict,
+}
 
 /// A design at the configuration that stands for it.
 #[derive(Clone, Debug)]
 pub struct Answer<'a> {
-    pub runs: Vec<&'a RunRecord>,
-    pub verdict: RowVerdict,
+    pub side: Side<'a>,
     /// Its recommended timeout, or else that of its forecast.
     pub timeout_ms: Option<u64>,
 }
 
-/// How the answer within one set of limits has changed.
-#[derive(Clone, Debug)]
-pub struct Change<'a> {
-    pub limits: Limits,
-    pub before: Answer<'a>,
-    pub after: Answer<'a>,
+/// Why a sweep has no answer within some limits.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum NoAnswer {
+    /// It has searched within other limits.
+    NotSearched,
+    Unfinished,
+    /// Its node was stopped after so many messages that a whole run has at least these msgs/op.
+    Storm(f64),
+    SeveralScenarios,
 }
 
-/// The medians of one metric at both answers.
-#[derive(Clone, Copy, Debug)]
-pub struct Step {
-    pub metric: Metric,
-    pub before: f64,
-    pub after: f64,
-    pub significance: Significance,
+/// Why two sweeps cannot be compared.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Unpaired {
+    Engines,
+    Settings,
+    /// One is the node itself, the other a forecast for it behind the batcher.
+    Forecast,
+    /// The two share no timeout, and one has no answer.
+    Before(NoAnswer),
+    After(NoAnswer),
+    /// They have chosen among different timeouts, and share none.
+    Timeouts,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Significance {
-    BeyondNoise,
-    WithinNoise,
-    /// Each side has one run, which shows no noise.
-    Unknown,
+pub enum Basis {
+    Answers,
+    EqualTimeouts,
+}
+
+/// How a design has changed within one set of limits.
+#[derive(Clone, Debug)]
+pub struct Change<'a> {
+    pub limits: Limits,
+    pub basis: Basis,
+    pub before: Side<'a>,
+    pub after: Side<'a>,
+    /// Both designs at a timeout that they share. It tells whether the code or the timeouts make two answers differ.
+    pub(super) control: Option<[Side<'a>; 2]>,
+}
+
+/// The timeouts among which a sweep has chosen.
+#[derive(Debug, PartialEq)]
+enum Scope {
+    /// The node has no batch timeout.
+    None,
+    Any,
+    Listed(BTreeSet<u64>),
+}
+
+impl<'a> Side<'a> {
+    fn new(candidate: &Candidate<'a>, decision: &Decision<'a>) -> Side<'a> {
+        Side { runs: candidate.runs.clone(), verdict: RowVerdict::new(candidate, decision) }
+    }
+
+    pub fn run(&self) -> &'a RunSpec {
+        &self.runs[0].run
+    }
+
+    /// Returns `None` if the node has no timer, or one that holds no value back.
+    pub fn batch_timeout_ms(&self) -> Option<u64> {
+        if has_idle_timer(&self.runs) { None } else { self.run().batch_timeout_ms() }
+    }
+
+    /// Returns whether a run was not correct, with or without partitions.
+    pub fn has_failed(&self) -> bool {
+        self.verdict.has_unfit_design || self.runs.iter().any(|run| run.has_failed())
+    }
 }
 
 impl<'a> Answer<'a> {
-    /// Returns `None` unless `sweep` has rows of one scenario.
-    pub fn new(sweep: &'a SweepRuns, limits: &Limits) -> Option<Answer<'a>> {
-        let conclusions = conclude(sweep, View::new(std::slice::from_ref(limits)));
-        let [scenario] = conclusions.scenarios() else { return None };
-        let decision = &scenario.decisions()[0];
-        let candidate = standing(decision, sweep)?;
-        let mut decisions = [&conclusions]
-            .into_iter()
-            .chain(conclusions.with_batcher())
-            .flat_map(|design| design.decisions());
-        Some(Answer {
-            runs: candidate.runs.clone(),
-            verdict: RowVerdict::new(candidate, decision),
+    pub fn new(sweep: &'a SweepRuns, limits: &Limits) -> Result<Answer<'a>, NoAnswer> {
+        Answer::from_conclusions(&conclude(sweep, View::new(std::slice::from_ref(limits))), limits)
+    }
+
+    fn from_conclusions(conclusions: &Conclusions<'a>, limits: &Limits) -> Result<Answer<'a>, NoAnswer> {
+        let sweep = conclusions.runs();
+        let storm = sweep.storm().and_then(RunRecord::min_msgs_per_op);
+        let decision = match (conclusions.scenarios(), storm) {
+            ([_, _, ..], _) => return Err(NoAnswer::SeveralScenarios),
+            (_, Some(at_least)) if !sweep.grid().iter().any(RunRecord::is_result) => {
+                return Err(NoAnswer::Storm(at_least));
+            }
+            ([], _) => return Err(NoAnswer::Unfinished),
+            ([scenario], _) => &scenario.decisions()[0],
+        };
+        lack_of_answer(decision, sweep, limits).map_or(Ok(()), Err)?;
+        let candidate = standing(decision, sweep).ok_or(NoAnswer::Unfinished)?;
+        let mut decisions =
+            [conclusions].into_iter().chain(conclusions.with_batcher()).flat_map(Conclusions::decisions);
+        Ok(Answer {
+            side: Side::new(candidate, decision),
             timeout_ms: decisions
                 .find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms()),
         })
     }
 }
 
-/// Returns the change within each of `limits` that both sweeps were asked to meet. Their settings must be the same.
-pub fn changes<'a>(before: &'a SweepRuns, after: &'a SweepRuns, limits: &[Limits]) -> Vec<Change<'a>> {
-    let mut changes = Vec::new();
-    for &limits in limits.iter().filter(|limits| was_asked(before, limits) && was_asked(after, limits)) {
-        if let Some((before, after)) = Answer::new(before, &limits).zip(Answer::new(after, &limits))
-            && before.runs[0].settings() == after.runs[0].settings()
-        {
-            changes.push(Change { limits, before, after });
-        }
+/// Says why `decision`, which is that of `sweep` within `limits`, is no answer. Returns `None` if it is one.
+pub(crate) fn lack_of_answer(
+    decision: &Decision<'_>,
+    sweep: &SweepRuns,
+    limits: &Limits,
+) -> Option<NoAnswer> {
+    let is_confirmed = decision.recommendation().is_some_and(|answer| answer.confirmation.is_some());
+    let asked = sweep.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
+    let was_asked = asked.is_empty() || asked.iter().any(|asked| asked.goal().bounds == limits.goal().bounds);
+    match scope(sweep) {
+        _ if is_confirmed => None,
+        Scope::Any if !was_asked => Some(NoAnswer::NotSearched),
+        Scope::Any if sweep.gaps.search.is_some() => Some(NoAnswer::Unfinished),
+        Scope::Listed(_) if sweep.gaps.grid.is_some() => Some(NoAnswer::Unfinished),
+        _ => None,
     }
-    changes
 }
 
-/// A search within other limits has not looked for this answer.
-fn was_asked(sweep: &SweepRuns, limits: &Limits) -> bool {
-    let asked = sweep.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
-    asked.is_empty() || asked.iter().any(|asked| asked.goal().bounds == limits.goal().bounds)
+fn scope(sweep: &SweepRuns) -> Scope {
+    let timeouts: BTreeSet<u64> = sweep.grid().iter().filter_map(RunRecord::batch_timeout_ms).collect();
+    // No timeout is the answer for a node that fails as it is written.
+    let is_moot = matches!(sweep.gaps.abridged, Some(Abridged::Fails | Abridged::ClearMiss));
+    if timeouts.is_empty() || sweep.batches == Some(false) || is_moot {
+        Scope::None
+    } else if has_searched(sweep) {
+        Scope::Any
+    } else {
+        Scope::Listed(timeouts)
+    }
+}
+
+/// Returns whether `sweep` was free to choose any timeout.
+pub fn has_searched(sweep: &SweepRuns) -> bool {
+    let can_search = sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher());
+    let is_free = sweep.freedom.map_or(!sweep.checks.is_empty(), |freedom| freedom.of_timeouts && can_search);
+    is_free || sweep.tuned.is_some()
+}
+
+/// Pairs two sweeps within `limits`.
+pub fn pair<'a>(before: &'a SweepRuns, after: &'a SweepRuns, limits: Limits) -> Result<Change<'a>, Unpaired> {
+    if let Some((old, new)) = before.grid().first().zip(after.grid().first()) {
+        if old.run.engine != new.run.engine {
+            return Err(Unpaired::Engines);
+        }
+        if old.settings() != new.settings() {
+            return Err(Unpaired::Settings);
+        }
+        if old.run.has_batcher() != new.run.has_batcher() {
+            return Err(Unpaired::Forecast);
+        }
+    }
+    let [old, new] = [before, after].map(|sweep| conclude(sweep, View::new(&[limits])));
+    let have_like_scopes = match [before, after].map(scope) {
+        [Scope::None, _] | [_, Scope::None] => true,
+        [old, new] => old == new,
+    };
+    let control = at_equal_timeouts(&old, &new);
+    let unpaired = match [&old, &new].map(|conclusions| Answer::from_conclusions(conclusions, &limits)) {
+        [Ok(old), Ok(new)] if have_like_scopes => {
+            return Ok(Change { limits, basis: Basis::Answers, before: old.side, after: new.side, control });
+        }
+        [Err(lack), _] => Unpaired::Before(lack),
+        [_, Err(lack)] => Unpaired::After(lack),
+        [Ok(_), Ok(_)] => Unpaired::Timeouts,
+    };
+    let [before, after] = control.ok_or(unpaired)?;
+    Ok(Change { limits, basis: Basis::EqualTimeouts, before, after, control: None })
+}
+
+/// Pairs two sweeps within each of `limits`, and keeps the pairs on the best basis. Fails if there is none.
+pub fn changes<'a>(
+    before: &'a SweepRuns,
+    after: &'a SweepRuns,
+    limits: &[Limits],
+) -> Result<Vec<Change<'a>>, Unpaired> {
+    let no_limits = [Limits::default()];
+    let limits = if limits.is_empty() { &no_limits } else { limits };
+    let mut changes = Vec::new();
+    let mut unpaired = Unpaired::Timeouts;
+    for &limits in limits {
+        match pair(before, after, limits) {
+            Ok(change) => changes.push(change),
+            Err(reason) => unpaired = reason,
+        }
+    }
+    if changes.iter().any(|change| change.basis == Basis::Answers) {
+        changes.retain(|change| change.basis == Basis::Answers);
+    }
+    if changes.is_empty() { Err(unpaired) } else { Ok(changes) }
+}
+
+/// Finds the shared configuration with the most runs. Among equals, the later sweep's answer or own value comes first.
+fn at_equal_timeouts<'a>(before: &Conclusions<'a>, after: &Conclusions<'a>) -> Option<[Side<'a>; 2]> {
+    let ([old], [new]) = (before.scenarios(), after.scenarios()) else { return None };
+    let [old, new] = [old, new].map(|scenario| &scenario.decisions()[0]);
+    let mut pairs = Vec::new();
+    for later in new.candidates() {
+        let twin = old
+            .candidates()
+            .iter()
+            .find(|earlier| earlier.run().configuration() == later.run().configuration());
+        pairs.extend(twin.map(|earlier| [Side::new(earlier, old), Side::new(later, new)]));
+    }
+    pairs.retain(|pair| pair.iter().all(|side| side.runs.iter().any(|run| run.is_result())));
+    pairs.into_iter().max_by_key(|[earlier, later]| {
+        let has_repetitions = earlier.runs.len().min(later.runs.len()) > 1;
+        (has_repetitions, later.verdict.is_recommended, after.runs().is_as_written(later.run()))
+    })
 }
 
 /// Returns whether equal timeouts mean the same in both sweeps, and both have made their listed runs.
 pub fn have_comparable_rows(before: &SweepRuns, after: &SweepRuns) -> bool {
-    before.gaps.abridged.is_none()
-        && after.gaps.abridged.is_none()
-        && (before.batches == Some(false)) == (after.batches == Some(false))
+    let [old, new] = [before, after].map(|sweep| sweep.gaps.abridged);
+    old == new
+        && old != Some(Abridged::OnRequest)
+        && (scope(before) == Scope::None) == (scope(after) == Scope::None)
+}
+
+impl Unpaired {
+    /// Words the reason, for two sweeps with these names.
+    pub fn describe(self, [before, after]: [&str; 2]) -> String {
+        let (name, lack) = match self {
+            Unpaired::Engines => return format!("{before} and {after} have different engines"),
+            Unpaired::Settings => return format!("{before} and {after} have different settings"),
+            Unpaired::Forecast => return format!("one of {before} and {after} is only a forecast"),
+            Unpaired::Timeouts => return format!("{before} and {after} have no timeout in common"),
+            Unpaired::Before(lack) => (before, lack),
+            Unpaired::After(lack) => (after, lack),
+        };
+        match lack {
+            NoAnswer::NotSearched => format!("{name} has searched only within other limits"),
+            NoAnswer::Unfinished => format!("{name} is unfinished"),
+            NoAnswer::Storm(at_least) => {
+                format!("{name} has no whole run, and at least {} msgs/op", at_least.floor())
+            }
+            NoAnswer::SeveralScenarios => format!("{name} has several combinations of settings"),
+        }
+    }
 }
 
 impl Change<'_> {
-    /// Lists the metrics that both answers have.
-    pub fn steps(&self) -> Vec<Step> {
-        METRICS
-            .into_iter()
-            .filter_map(|metric| Step::new(metric, &self.before.runs, &self.after.runs))
-            .collect()
-    }
-}
-
-impl Step {
-    fn new(metric: Metric, before: &[&RunRecord], after: &[&RunRecord]) -> Option<Step> {
-        let pair = Pair { before: group(metric, before), after: group(metric, after) };
-        let before = metric.def().spread(before.iter().copied())?.median;
-        let after = metric.def().spread(after.iter().copied())?.median;
-        let significance = match TTest::new(&[pair], metric) {
-            _ if (after - before).abs() <= NEGLIGIBLE * before => Significance::WithinNoise,
-            // The line has a test for each metric, and all together must keep the level.
-            Some(test) if test.p() < SIGNIFICANCE / METRICS.len() as f64 => Significance::BeyondNoise,
-            Some(_) => Significance::WithinNoise,
-            None => Significance::Unknown,
-        };
-        Some(Step { metric, before, after, significance })
-    }
-}
-
-fn group(metric: Metric, runs: &[&RunRecord]) -> Group {
-    Group { x: 0.0, ys: runs.iter().filter_map(|run| metric.of(run)).collect() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::analysis::plan::tests::models::normal;
-    use crate::examples::example;
-
-    /// Counts in how many of 1,000 pairs of four runs, with 3 % of noise, `factor` times the messages are beyond noise.
-    fn alarms(factor: f64) -> usize {
-        let steps = (0..1000).map(|trial| {
-            let mut runs = vec![example(100, 1); 8];
-            for (index, run) in (0..).zip(&mut runs) {
-                let level = if index < 4 { 5.0 } else { 5.0 * factor };
-                run.metrics_mut().msgs_per_op = Some(level * (1.0 + 0.03 * normal(8 * trial + index)));
-            }
-            let runs = Vec::from_iter(&runs);
-            Step::new(Metric::MsgsPerOp, &runs[..4], &runs[4..]).unwrap()
-        });
-        steps.filter(|step| step.significance == Significance::BeyondNoise).count()
-    }
-
-    #[test]
-    fn noise_is_rarely_called_a_change_and_a_change_rarely_noise() {
-        let [same, tenth, fifth] = [1.0, 1.1, 1.2].map(alarms);
-        println!("beyond noise, of 1000: {same} without a change, {tenth} at +10 %, {fifth} at +20 %");
-        assert!(same <= 40 && fifth >= 990);
+    /// Tests each of the `metrics` that both sides have. A change up to `threshold` counts as noise.
+    pub fn steps(&self, metrics: &[Metric], threshold: f64) -> Vec<Step> {
+        Step::all(self, metrics, threshold)
     }
 }

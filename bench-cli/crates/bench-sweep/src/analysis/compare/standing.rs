@@ -49,7 +49,7 @@ pub fn standings(limits: &[Limits], baseline: &[Series<'_>], other: &[Series<'_>
 }
 
 impl Standing {
-    /// Replaces the best configuration of each of the two `sweeps` that went on after its grid with its answer.
+    /// Replaces the best configuration of each of the two `sweeps` that went on after its grid with its recommendation.
     #[doc(hidden)]
     pub fn use_answers(&mut self, sweeps: [&SweepRuns; 2]) {
         for (best, sweep) in self.best.iter_mut().zip(sweeps) {

@@ -56,7 +56,10 @@ impl RowVerdict {
     };
 
     pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
-        let missed = decision.limits().goal().missed_by(&candidate.runs);
+        let mut missed = decision.limits().goal().missed_by(&candidate.runs);
+        if candidate.runs.iter().any(|run| run.is_storm_beyond(decision.limits())) {
+            missed.push(MetricDef::MSGS_PER_OP);
+        }
         RowVerdict {
             judgement: candidate.judgement,
             has_unfit_design: candidate.has_unfit_design,

@@ -5,6 +5,7 @@ use bench_harness::settings::Settings;
 use super::curve::RowVerdict;
 use super::{Candidate, Conclusions, Decision, Scenario, decision};
 use crate::analysis::advice::Verdict;
+use crate::analysis::compare::answers::{NoAnswer, lack_of_answer};
 use crate::analysis::passing::Judge;
 use crate::analysis::series::{NO_BATCHING, has_idle_timer};
 use crate::analysis::{MetricDef, Series, SweepRuns};
@@ -37,6 +38,8 @@ pub struct Entry<'a> {
     /// Whether it cannot win although its runs are correct: another attempt failed, or its design does with the
     /// partitions that the challenges require.
     pub has_failed_elsewhere: bool,
+    /// Why this configuration is not the sweep's answer, if the sweep has none.
+    pub lack: Option<NoAnswer>,
 }
 
 /// A scenario of one sweep.
@@ -62,8 +65,15 @@ pub(super) fn all<'a>(sweeps: &[(&'a str, Conclusions<'a>)], limits: &[Limits]) 
             let settings =
                 if mixes_topologies(field) { &run.settings } else { &field[0].scenario.run().settings };
             let (title, _) = decision::title(*limits, vec![settings], &names.setting_labels(run));
-            let entries =
-                field.iter().filter_map(|competitor| answer_entry(competitor, index, field)).collect();
+            let mut entries: Vec<Entry<'a>> = field
+                .iter()
+                .filter_map(|competitor| answer_entry(competitor, (index, limits), field))
+                .collect();
+            // If nobody has searched within these limits, all compete with the timeouts that they happen to have.
+            if entries.iter().all(|entry| entry.lack == Some(NoAnswer::NotSearched)) {
+                entries.iter_mut().for_each(|entry| entry.lack = None);
+            }
+            entries.retain(|entry| entry.lack != Some(NoAnswer::NotSearched));
             rankings.push(Ranking { title, entries });
         }
     }
@@ -111,7 +121,7 @@ impl Competitor<'_, '_> {
 /// Returns the competitor's answer within the limits with this index, or else the configuration that comes closest.
 fn answer_entry<'a>(
     competitor: &Competitor<'_, 'a>,
-    index: usize,
+    (index, limits): (usize, &Limits),
     field: &[Competitor<'_, 'a>],
 ) -> Option<Entry<'a>> {
     let decision = &competitor.scenario.decisions()[index];
@@ -128,6 +138,7 @@ fn answer_entry<'a>(
         verdict: Some(RowVerdict::new(candidate, decision)),
         partitioned: failed.or_else(|| Some(recommendation?.partitioned.as_ref()?.record)),
         has_failed_elsewhere: candidate.has_unfit_design,
+        lack: lack_of_answer(decision, competitor.conclusions.runs(), limits),
     })
 }
 
@@ -184,6 +195,7 @@ fn entries_of<'a>(
             runs: series.at(point.x).collect(),
             verdict: None,
             partitioned: None,
+            lack: None,
             has_failed_elsewhere: series.at(point.x).any(|record| judge.of_failures(&record.run).is_some()),
         })
         .collect()
@@ -214,7 +226,7 @@ impl Entry<'_> {
     /// Returns whether every run is correct, and within the limits if there are any.
     pub fn is_eligible(&self) -> bool {
         match &self.verdict {
-            _ if self.has_failed_elsewhere => false,
+            _ if self.has_failed_elsewhere || self.lack.is_some() => false,
             Some(verdict) => verdict.judgement.is_within_limits(),
             None => self.runs.iter().all(|run| run.is_ok()),
         }

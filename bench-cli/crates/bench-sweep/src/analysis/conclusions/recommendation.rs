@@ -105,7 +105,7 @@ fn unless_as_good<'d, 'a>(
 
 impl<'a> Partitioned<'a> {
     pub(super) fn new(record: &'a RunRecord, sweep: &SweepRuns) -> Partitioned<'a> {
-        Partitioned { record, command: sweep.test_command(&record.run) }
+        Partitioned { record, command: sweep.test_command(record) }
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use bench_test::options::list::Choice;
 
+use super::Abridged;
 use super::steps::Planner;
 use super::{Batch, Halt, Question};
 use crate::analysis::SweepRuns;
@@ -39,6 +40,14 @@ impl<'a> Planner<'a> {
         }
         match (self.abridged, self.row_as_written()) {
             (None, _) => missing_rows(self.sweep, &self.question.spec),
+            // A later comparison needs repetitions, however clear the verdict is.
+            (Some(Abridged::ClearMiss | Abridged::NoBatchTimeout), _)
+                if !self.question.freedom.skips_rest && !self.is_storm_as_written() =>
+            {
+                let mut runs = missing_rows(self.sweep, &self.question.spec)?;
+                runs.retain(|run| self.is_as_written(run));
+                Ok(runs)
+            }
             (Some(_), None) if !self.is_storm_as_written() => Ok(Vec::from_iter(self.run_as_written()?)),
             (Some(_), _) => Ok(Vec::new()),
         }

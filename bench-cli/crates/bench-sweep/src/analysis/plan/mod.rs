@@ -126,7 +126,7 @@ pub enum Abridged {
     OnRequest,
     /// The node fails as it is written.
     Fails,
-    /// One run misses a limit by so much that repetitions would tell nothing.
+    /// The node as it is written misses a limit by so much that other timeouts would tell nothing.
     ClearMiss,
     /// The constant delays no value, and no value of it reaches the limits.
     NoBatchTimeout,
@@ -212,6 +212,16 @@ impl Question {
 
     pub fn is_as_written(&self, run: &RunSpec) -> bool {
         run.has_values(&self.written)
+    }
+
+    /// Returns whether the user has asked for runs at this timeout, whatever value the source has.
+    pub(crate) fn lists_timeout(&self, ms: u64) -> bool {
+        if self.freedom.of_timeouts {
+            return !self.freedom.skips_rest
+                && DEFAULT_BATCH_TIMEOUTS.split(',').any(|listed| listed.parse() == Ok(ms));
+        }
+        let listed = self.spec.grid.values(&Parameter::BatchTimeout);
+        listed.iter().any(|choice| choice.value.size() == Some(ms as f64))
     }
 
     /// Returns whether an answer can come before runs that `--answer-only` would skip.

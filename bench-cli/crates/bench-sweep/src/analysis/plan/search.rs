@@ -35,6 +35,8 @@ pub(super) struct Search<'a> {
     pub limits: Limits,
     /// The timeout of the node's source.
     pub written_ms: Option<u64>,
+    /// The answer of the version before. It stays unless another is clearly better, so that equal code gets equal figures.
+    pub earlier_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,
 }
@@ -55,7 +57,7 @@ impl<'a> Search<'a> {
         limits: Limits,
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
-        Ok(Search { sweep, design, spec, run, limits, written_ms: None, range_ms: None })
+        Ok(Search { sweep, design, spec, run, limits, written_ms: None, earlier_ms: None, range_ms: None })
     }
 
     fn has(&self, run: &RunSpec) -> bool {
@@ -337,7 +339,7 @@ impl<'a> Search<'a> {
 
     fn next_to_check(&self, aim: Aim, line: &Line, known: &[Sample<'_>], best: Option<u64>) -> Option<u64> {
         let aimed = match aim {
-            Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(ms),
+            Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(self.earlier_near(ms, line).unwrap_or(ms)),
             Aim::TooCostly(_) | Aim::TooSlow => None,
         };
         let written = self.written_ms.filter(|ms| self.may_pass(*ms, line, known));
@@ -359,6 +361,15 @@ impl<'a> Search<'a> {
         // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
         let share = (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
         (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
+    }
+
+    /// Returns the answer of the version before for the first check, if it is within the error of short runs from `aimed`.
+    fn earlier_near(&self, aimed: u64, line: &Line) -> Option<u64> {
+        const MAX_FACTOR: f64 = 1.1;
+        let earlier = self.earlier_ms?;
+        let is_near = (1.0 / MAX_FACTOR..=MAX_FACTOR).contains(&(earlier as f64 / aimed as f64));
+        (is_near && self.checks().is_empty() && !line.failed_ms.contains(&(earlier as f64)))
+            .then_some(earlier)
     }
 
     /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.

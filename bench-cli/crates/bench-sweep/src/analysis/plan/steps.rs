@@ -112,8 +112,13 @@ impl<'a> Planner<'a> {
     fn own_search(&self, limits: Limits) -> anyhow::Result<Search<'a>> {
         Ok(Search {
             written_ms: self.written_ms(),
+            earlier_ms: self.earlier_answer_ms(&limits),
             ..Search::new(self.sweep, Design::OWN, self.question.spec.clone(), limits)?
         })
+    }
+
+    fn earlier_answer_ms(&self, limits: &Limits) -> Option<u64> {
+        if self.question.limits.last() == Some(limits) { self.question.earlier_answer_ms } else { None }
     }
 
     fn look_and_search(&mut self) -> Result<(), Halt> {
@@ -177,9 +182,9 @@ impl<'a> Planner<'a> {
         search: &Search<'a>,
         look: Option<Sample<'a>>,
     ) -> Result<Option<Found>, Halt> {
-        let center_ms = match self.question.earlier_answer_ms {
-            Some(ms) if self.question.limits.last() == Some(&search.limits) => ms as f64,
-            _ => first_guess(look, &search.limits),
+        let center_ms = match self.earlier_answer_ms(&search.limits) {
+            Some(ms) => ms as f64,
+            None => first_guess(look, &search.limits),
         };
         let Some(runs) = self.sweep.of_design(search.design) else {
             return search.confirm(search.probe(Vec::new(), center_ms)?).map(Some);

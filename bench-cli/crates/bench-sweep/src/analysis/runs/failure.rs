@@ -64,6 +64,8 @@ impl SweepRuns {
             FailureKind::Explored
         } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
             FailureKind::AsWritten
+        } else if run.batch_timeout_ms().is_some_and(|ms| self.former_timeouts_ms.contains(&ms)) {
+            FailureKind::Explored
         } else if attempt.purpose == Purpose::Grid || listed.contains(&run.configuration()) {
             FailureKind::Grid
         } else {

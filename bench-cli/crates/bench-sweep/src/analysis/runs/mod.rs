@@ -6,6 +6,7 @@ mod failure;
 mod folders;
 mod partitions;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bench_test::options::usage::PROGRAM;
@@ -19,8 +20,10 @@ use super::Goal;
 use super::conclusions::routes;
 use super::plan::{Abridged, Freedom, Revision};
 use super::series::routes_show_idle_timer;
+use crate::record::Validity;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord};
+use crate::spec::test_command::Repetition;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// The fresh runs of one check.
@@ -146,6 +149,10 @@ pub struct SweepRuns {
     pub timer: Option<String>,
     /// The answer of the version before, from which the search starts.
     pub earlier_answer_ms: Option<u64>,
+    /// The timeouts that have rows only because the source had them before a patch.
+    pub former_timeouts_ms: BTreeSet<u64>,
+    /// The node's files that have changed since. No command can then add runs to this sweep, or repeat one.
+    pub changed_files: Vec<String>,
 }
 
 impl SweepRuns {
@@ -223,6 +230,11 @@ impl SweepRuns {
             record.prefix_log(subfolder);
         }
         self.forecasts.iter_mut().for_each(|forecast| forecast.prefix_logs(subfolder));
+    }
+
+    pub(crate) fn set_changed_files(&mut self, files: &[String]) {
+        self.changed_files = files.to_vec();
+        self.forecasts.iter_mut().for_each(|forecast| forecast.set_changed_files(files));
     }
 
     /// Tells from the routes of the runs whether values wait for the varied timer. Returns `None` if there are none.
@@ -318,12 +330,15 @@ impl SweepRuns {
         Some(attempts.first()?.record)
     }
 
-    /// Returns the `test` command that repeats `run`, and explains it.
-    pub fn test_command(&self, run: &RunSpec) -> Option<String> {
-        SweepSpec::like(self.spec.as_ref(), &[run])?.seeded_test_command(
+    /// Returns the `test` command that repeats the run of `record`, and fails if that has failed.
+    pub fn test_command(&self, record: &RunRecord) -> Option<String> {
+        let passes_maelstrom = record.metrics().is_some_and(|metrics| metrics.validity == Validity::Valid);
+        let repetition =
+            Repetition { seed: record.run.seed, is_strict: passes_maelstrom && record.has_failed() };
+        SweepSpec::like(self.spec.as_ref(), &[&record.run])?.repeating_test_command(
             PROGRAM,
             &Limits::default(),
-            run.seed,
+            repetition,
         )
     }
 

@@ -148,7 +148,7 @@ fn repetitions_in(
 }
 
 /// Lists the folders below `subfolder` that have a `sweep.csv`, from the sweep's `directory`.
-fn subfolders_with_runs(directory: &Path, subfolder: &Path) -> Vec<PathBuf> {
+pub(crate) fn subfolders_with_runs(directory: &Path, subfolder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in folder::files_in(&directory.join(subfolder)) {
         if entry.ends_with(CSV_FILE) {

@@ -173,6 +173,7 @@ fn store(
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
     attempts.gaps.abridged = plan.abridged.filter(|_| plan.wave.is_none());
     attempts.gaps.may_lack_answer = false;
+    attempts.former_timeouts_ms.retain(|ms| !question.lists_timeout(*ms));
     if let Some(source) = options.kept_node.source()
         && let [timer] = &source.varied()[..]
         && question.is_one_line()

@@ -27,6 +27,7 @@ use crate::analysis::runs::{
 };
 use crate::campaign::confirm::{self, CONFIRM_FOLDER};
 use crate::campaign::sweep::ledger::Ledger;
+use crate::campaign::sweep::origin;
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder};
 use crate::campaign::tune;
@@ -45,7 +46,15 @@ impl SweepRuns {
             return SweepRuns::from_rows(&sweep.records);
         }
         let directory = Path::new(".").join(sweep.csv.with_file_name(""));
-        SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records)
+        SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records).with_changed_files(&directory)
+    }
+
+    /// Sets [`SweepRuns::changed_files`] of the sweep in `directory`, and of its forecasts.
+    #[must_use]
+    pub fn with_changed_files(mut self, directory: &Path) -> SweepRuns {
+        let changed = self.spec.as_ref().map(|spec| origin::changed_files(directory, spec));
+        self.set_changed_files(&changed.unwrap_or_default());
+        self
     }
 
     /// Like [`SweepRuns::read`], for a `grid` that has just ended in `directory`.
@@ -54,7 +63,7 @@ impl SweepRuns {
     }
 
     /// Like [`SweepRuns::read`], for a sweep that may have no rows yet.
-    pub(crate) fn read_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
+    pub fn read_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
         let spec = folder::spec_in(directory)?;
         Ok(SweepRuns::read_folder(directory, spec.as_ref(), &folder::records_in(directory)?))
     }
@@ -205,6 +214,7 @@ impl Reader<'_> {
                 self.runs.set_batching(ledger.batches);
                 self.runs.forecasts.iter_mut().for_each(|forecast| forecast.timer.clone_from(&ledger.timer));
                 self.runs.timer = ledger.timer;
+                self.runs.former_timeouts_ms = ledger.former_timeouts_ms;
             }
             None if self.spec.is_none()
                 && (has_answer || self.directory.join(folder::ORIGIN_FILE).exists()) =>

@@ -225,7 +225,7 @@ fn ensure_shard_count(folder: &Path, shards: u32) -> anyhow::Result<()> {
     }
     if let Some(jobs) = SlurmJobs::read(folder)?.filter(|jobs| jobs.shards != shards) {
         bail!(
-            "{} is divided into {}; give --shards {}, another --out or --name, or --force to replace it",
+            "{} is divided into {}; give --shards {}, or another --out or --name",
             folder.display(),
             count(jobs.shards as usize, "shard"),
             jobs.shards

@@ -16,10 +16,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
+use super::versions::VERSION_FILE;
+use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::Check;
 use crate::campaign::answer;
-use crate::campaign::answer::manifest::Manifest;
+use crate::spec::names::first_names;
+
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
@@ -196,8 +199,9 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
     others
 }
 
-fn is_named_like_ours(file: &Path) -> bool {
-    const NAMES: [&str; 14] = [
+pub(super) fn is_named_like_ours(file: &Path) -> bool {
+    const NAMES: [&str; 15] = [
+        VERSION_FILE,
         CSV_FILE,
         ATTEMPTS_FILE,
         SPEC_FILE,
@@ -283,24 +287,49 @@ pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
     }
 }
 
+/// Returns the content of the [`IGNORE_FILE`].
+pub(super) fn ignored() -> String {
+    format!("/{RUNS_FOLDER}/\n")
+}
+
+#[doc(hidden)]
+pub fn has_rows(folder: &Path) -> bool {
+    folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0)
+}
+
+/// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist beside `folder`.
+#[doc(hidden)]
+pub fn free_folder_beside(folder: &Path) -> PathBuf {
+    let name = folder.file_name().map_or("sweep".into(), |name| name.to_string_lossy());
+    let mut folders = (2_u32..).map(|number| folder.with_file_name(format!("{name}-{number}")));
+    folders.find(|folder| !folder.exists()).expect("some number is free")
+}
+
 /// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
 pub(crate) fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
-    let has_rows = folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0);
-    Ok(if has_rows { StoredSweep::read(folder)?.records } else { Vec::new() })
+    Ok(if has_rows(folder) { StoredSweep::read(folder)?.records } else { Vec::new() })
 }
 
 /// Says why the sweep in `folder` has no row, and how to get some.
 fn without_rows(folder: &Path) -> anyhow::Error {
     let name = shell::path(folder);
-    let command = format!("bench-cli sweep --spec {name} --out {name}");
-    if Ledger::read(folder).ok().flatten().is_some_and(|ledger| ledger.abridged == Some(Abridged::Storm)) {
+    let runs = SweepRuns::read_so_far(folder).unwrap_or_default().with_changed_files(folder);
+    if runs.gaps.abridged == Some(Abridged::Storm) {
+        let at_least = runs.storm().and_then(RunRecord::min_msgs_per_op);
+        let figure =
+            at_least.map(|at_least| format!(": at least {} msgs/op", at_least.floor())).unwrap_or_default();
+        return anyhow::anyhow!("{name} has no whole run, since its node sent far too many messages{figure}");
+    }
+    if !runs.changed_files.is_empty() {
+        let files = first_names(&runs.changed_files, 3);
         return anyhow::anyhow!(
-            "{name} has no whole run, since its node sent far too many messages; to see the verdict: {command}"
+            "{name} is unfinished, and has no full run; its node has changed since ({files})"
         );
     }
-    let freedom = Manifest::read(folder).ok().flatten().and_then(|manifest| manifest.freedom);
-    let flag = if freedom.is_some_and(|freedom| freedom.skips_rest) { " --answer-only" } else { "" };
-    anyhow::anyhow!("{name} is unfinished, and has no full run yet; to resume it: {command}{flag}")
+    let flag = if runs.freedom.is_some_and(|freedom| freedom.skips_rest) { " --answer-only" } else { "" };
+    anyhow::anyhow!(
+        "{name} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {name} --out {name}{flag}"
+    )
 }
 
 /// Returns the engine of the runs already recorded in `folder`, if there are any.

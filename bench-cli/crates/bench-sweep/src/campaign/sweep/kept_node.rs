@@ -255,7 +255,7 @@ impl KeptNode {
             Some(copy) => Ok(Current { program: copy.clone(), is_first_copy }),
             None => bail!(
                 "{} was changed or removed while its sweep was running; runs of two builds are not one sweep\n\
-                 Finished runs are saved. Restore the program to resume the sweep, or give --force to start over",
+                 Finished runs are saved. Restore the program to resume the sweep, or give another --out or --name",
                 kept.script.as_deref().unwrap_or(program).display()
             ),
         }

@@ -3,7 +3,7 @@
 //! Users commit only `sweep.toml` and `sweep.csv`, and the second has only the last attempts of the grid. So this table
 //! repeats every other failure. It also brings the failures of one folder into another that takes its rows.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -32,6 +32,9 @@ pub(crate) struct Ledger {
     /// See [`SweepRuns::batches`] and [`SweepRuns::timer`].
     pub batches: Option<bool>,
     pub timer: Option<String>,
+    /// See [`SweepRuns::former_timeouts_ms`].
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub former_timeouts_ms: BTreeSet<u64>,
     /// The number of attempts that rows of `sweep.csv` have replaced. Those that failed are in `failed`.
     pub replaced: usize,
     /// The other files that have attempts, or say what they mean.
@@ -121,6 +124,7 @@ impl Ledger {
             abridged: runs.gaps.abridged,
             batches: runs.batches,
             timer: runs.timer.clone(),
+            former_timeouts_ms: runs.former_timeouts_ms.clone(),
             replaced: attempts::replaced_count(runs.grid()).saturating_sub(runs.gaps.unknown_attempts),
             files,
             failed,

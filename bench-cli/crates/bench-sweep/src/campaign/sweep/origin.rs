@@ -16,10 +16,11 @@ use siphasher::sip::SipHasher13;
 use super::folder::{
     CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml, replace_file,
 };
+use super::versions::Version;
 use crate::record::csv_file;
-use crate::spec::Node;
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
+use crate::spec::{Node, SweepSpec};
 
 /// The build and shard that produced a folder's runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,7 +112,7 @@ impl Origin {
         if !unchecked.is_empty() {
             source.warn_of_newer_files(&format!(
                 "the runs in {} are older than {}, and an earlier bench-cli stored no digest to compare with. If the \
-                 node reads such a file, measure it again, with another --out or with --force",
+                 node reads such a file, measure it again, with another --out or --name",
                 folder.display(),
                 first_names(&unchecked, 3)
             ));
@@ -156,7 +157,7 @@ impl Origin {
         if self.has_same_node(now) == Some(false) {
             bail!(
                 "the node was built again since its first run; runs of two builds are not one sweep\nGive another \
-                 --out to keep what is there, or --force to start over"
+                 --out or --name"
             );
         }
         Ok(())
@@ -184,6 +185,43 @@ pub(super) fn store_provenance(source: &Source, folder: &Path, has_runs: bool) -
         now.keep_ignoring(&stored_provenance(folder).unwrap_or_default());
     }
     replace_file(&folder.join(SOURCE_FILE), &toml::to_string(&now)?)
+}
+
+/// Returns whether the sweeps in two folders are known to have measured the same code.
+pub(super) fn have_same_code(a: &Path, b: &Path) -> bool {
+    if let [Some(a), Some(b)] = [a, b].map(stored_provenance) {
+        return a.differences(&b).is_empty();
+    }
+    matches!([a, b].map(Origin::read), [Ok(Some(a)), Ok(Some(b))] if a.has_same_node(&b) == Some(true))
+}
+
+/// Lists the files of the node that are no longer those which the sweep of `spec` in `folder` has measured. It lists none
+/// if the node is not on this machine.
+pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
+    let Node::Program(program) = &spec.node else { return Vec::new() };
+    let Some(source) = super::folder::build_in(folder).source else {
+        return Vec::from_iter(is_rebuilt(folder, spec, program).then(|| spec.node.shown()));
+    };
+    let Some(stored) = stored_provenance(folder) else { return Vec::new() };
+    let absolute = std::path::absolute(folder).unwrap_or_default();
+    let of_release = [program.as_path(), program.parent().unwrap_or(program)];
+    let paths = stored.folder().map_or(of_release.to_vec(), |path| vec![path]);
+    let starts = std::iter::once(Path::new(".")).chain(absolute.ancestors());
+    let mut places = starts.flat_map(|start| paths.iter().map(|path| start.join(path)));
+    match places.find(|place| stored.has_code_in(place)) {
+        Some(place) => stored.differences_in(&place, &source.vary),
+        // An earlier version is known to be of a node on this machine, whose files have since been renamed.
+        None if Version::read(folder).is_some_and(|version| version.number.is_some()) => {
+            stored.differences_in(paths[0], &source.vary)
+        }
+        None => Vec::new(),
+    }
+}
+
+fn is_rebuilt(folder: &Path, spec: &SweepSpec, program: &Path) -> bool {
+    let stored = Origin::read(folder).ok().flatten().filter(|origin| origin.script.is_none());
+    let now = digest(&[&spec.start(folder).unwrap_or_default().join(program)]);
+    matches!((stored.and_then(|origin| origin.node), now), (Some(stored), Ok(now)) if stored != now)
 }
 
 /// Returns a time by which the first run in `folder` had begun.

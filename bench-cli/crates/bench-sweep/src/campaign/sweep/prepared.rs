@@ -16,8 +16,7 @@ use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
     resume,
 };
-use crate::analysis::runs::Design;
-use crate::campaign::answer::removal;
+use crate::campaign::answer::{batches, manifest, removal};
 use crate::engine::Backend;
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
@@ -88,7 +87,7 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
         return Ok(());
     }
     if runs.exists() {
-        bail!("{} holds runs of an earlier sweep; --force replaces them", runs.display());
+        bail!("{} holds runs of an earlier sweep; give another --out or --name", runs.display());
     }
     if directory.join(SHARDS_FOLDER).exists() {
         bail!(
@@ -163,7 +162,7 @@ impl Work {
             }
             let node =
                 spec.backend().spawns_process().then_some(program.as_path()).filter(|_| source.is_none());
-            let origin = origin(options, (node, users), there, !has_runs(directory, records))?;
+            let origin = origin(options, (node, users), there, !has_measured(directory, records))?;
             let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
             anyhow::Ok(Work { spec, extension, remaining, planned, origin, upgraded })
         };
@@ -231,14 +230,17 @@ impl Prepared {
         let build =
             options.kept_node.build.clone().or_else(|| (!replace).then(|| folder::build_in(directory)));
         let build = Build { start_date: Some(options.start_date()), ..build.unwrap_or_default() };
-        let ledger = if replace { None } else { Ledger::read(directory)? };
+        let mut ledger = if replace { None } else { Ledger::read(directory)? };
+        if let Some(ms) = former_timeout_ms(directory, &build, &records) {
+            ledger.get_or_insert_default().former_timeouts_ms.insert(ms);
+        }
         folder::write_spec(directory, &work.spec, &build, is_whole, ledger.as_ref())?;
         if let Some(source) = options.kept_node.source() {
-            store_provenance(source, directory, has_runs(directory, &records))?;
+            store_provenance(source, directory, has_measured(directory, &records))?;
         }
         if spec.backend().spawns_process() && !directory.join(IGNORE_FILE).exists() {
             // The sweep does not need it, so a full disk is no error here.
-            let _ = fs::write(directory.join(IGNORE_FILE), format!("/{RUNS_FOLDER}/\n"));
+            let _ = fs::write(directory.join(IGNORE_FILE), folder::ignored());
         }
         if let Some(maelstrom) = &options.programs.maelstrom
             && spec.backend() == Backend::Maelstrom
@@ -256,12 +258,26 @@ impl Prepared {
     }
 }
 
+/// Returns the timeout that the source had until now, if it has been patched since, and the `rows` have that timeout.
+fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Option<u64> {
+    let former = folder::build_in(directory).own_values();
+    let row = rows.iter().find(|row| row.run.has_values(&former))?;
+    if former == build.own_values() { None } else { row.batch_timeout_ms() }
+}
+
 /// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
-pub(super) fn has_runs(directory: &Path, rows: &[RunRecord]) -> bool {
-    let probes = [Design::OWN, Design::BATCHER]
-        .map(|design| directory.join(design.folder()).join(Design::PROBES_FOLDER));
-    !rows.is_empty()
-        || probes.iter().any(|folder| folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0))
+pub(super) fn has_runs(directory: &Path) -> bool {
+    folder::has_rows(directory) || has_runs_of_answer(directory)
+}
+
+/// Like [`has_runs`], for a folder whose `rows` have been read.
+fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
+    !rows.is_empty() || has_runs_of_answer(directory)
+}
+
+fn has_runs_of_answer(directory: &Path) -> bool {
+    let subfolders = batches::subfolders_with_runs(directory, Path::new(manifest::FOLDER));
+    subfolders.iter().any(|subfolder| folder::has_rows(&directory.join(subfolder)))
 }
 
 /// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.
@@ -271,14 +287,14 @@ pub(super) fn has_runs(directory: &Path, rows: &[RunRecord]) -> bool {
 fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -> anyhow::Result<Origin> {
     let now = source.provenance();
     let own =
-        Origin::read(&options.directory).ok().flatten().filter(|_| has_runs(&options.directory, records));
+        Origin::read(&options.directory).ok().flatten().filter(|_| has_measured(&options.directory, records));
     let changed = stored_provenance(&options.directory).map(|stored| stored.differences(&now));
     if let Some(own) = own {
         let names = changed.as_ref().map(|files| format!(" ({})", first_names(files, 3))).unwrap_or_default();
         ensure!(
             own.is_of(source, &options.directory),
             "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nUndo the \
-             change to resume. Give another --out or --name to keep what is there, or --force to start over"
+             change to resume, or give another --out or --name"
         );
         return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
     }
@@ -341,7 +357,7 @@ fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::Result<()> 
     if let Some((_, other)) = other.filter(|(there, _)| there.has_same_node(now) == Some(false)) {
         bail!(
             "the node was built again since the shard in {} began; runs of two builds are not one sweep\nGive another \
-             --out or --name, or --force for all shards",
+             --out or --name",
             other.display()
         );
     }

@@ -19,8 +19,8 @@ use crate::spec::run::ConfigurationId;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 
 /// The advice for a folder that holds an incompatible sweep.
-const INCOMPATIBLE_ADVICE: &str = "Give the same settings to resume it, another --out or --name for a \
-    sweep of its own, or --force to replace it";
+const INCOMPATIBLE_ADVICE: &str =
+    "Give the same settings to resume it, or another --out or --name for a sweep of its own";
 
 /// The pending runs of a sweep.
 #[derive(Debug)]
@@ -56,7 +56,8 @@ pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
 /// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
 /// is set. A run that failed for another reason is always repeated.
 fn is_final(record: &RunRecord, retry_failed: bool) -> bool {
-    record.is_ok() || (record.is_result() || record.storm().is_some()) && !retry_failed
+    let is_storm = record.storm().is_some() && !record.was_cut_short();
+    record.is_ok() || (record.is_result() || is_storm) && !retry_failed
 }
 
 /// Returns the runs that resuming skips, with their records.
@@ -201,7 +202,7 @@ pub(crate) fn ensure_not_rebuilt(
     let Some((first, modified)) = modified_since(program, records, retry_failed)? else { return Ok(()) };
     bail!(
         "{} was modified at {}, after the stored runs began ({}); runs of two builds are not one sweep\nGive \
-         another --out or --name to keep what is there, or --force to start over with the program as it is now",
+         another --out or --name for the program as it is now",
         program.display(),
         to_the_second(modified),
         to_the_second(first.measured.started_at.unwrap_or_default())
@@ -220,8 +221,7 @@ pub(super) fn upgraded(
     let column = if before == now { "started_at" } else { "bench_version" };
     Ok(Some(format!(
         "the stored runs began at {} with bench-cli {before}, and new ones are made with bench-cli \
-         {now} of {}; its node may behave differently. The column {column} tells them apart, and \
-         --force starts over",
+         {now} of {}; its node may behave differently. The column {column} tells them apart",
         to_the_second(first.measured.started_at.unwrap_or_default()),
         to_the_second(modified)
     )))
@@ -339,7 +339,7 @@ mod tests {
             error.contains("was modified at 2026-01-02T03:04:06Z, after the stored runs began"),
             "{error}"
         );
-        assert!(error.contains("--force") && error.contains("another --out"), "{error}");
+        assert!(!error.contains("--force") && error.contains("another --out"), "{error}");
         assert!(modified(1000, &records, true).is_err());
         assert!(modified(1000, &failed, false).is_err());
         assert_eq!(modified(1000, &failed, true), Ok(()));

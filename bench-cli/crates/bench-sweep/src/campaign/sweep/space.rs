@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use bench_harness::plural::count;
-use bench_test::options::shell;
 
-use super::{Keep, Options, versions};
+use super::versions::History;
+use super::{Keep, Options};
 use crate::engine::Backend;
 use crate::preflight::machine;
 use crate::record::RunRecord;
@@ -27,28 +27,22 @@ pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
     const MIN_BYTES: u64 = 20_000_000;
     // Runs in this process have no files, so that `--keep` would not help.
     let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
-    let earlier = versions::earlier(&options.directory);
-    let of_earlier: u64 = earlier.iter().map(|version| size_of(version)).sum();
+    let mut earlier = History::read(&options.directory, true, None).earlier;
+    earlier.retain(|member| member.is_moved_aside);
+    let of_earlier: u64 = earlier.iter().map(|member| size_of(&member.folder)).sum();
     let bytes = if kept().next().is_some() || of_earlier > 0 { size_of(&options.directory) } else { 0 };
     if bytes + of_earlier < MIN_BYTES {
         return None;
     }
-    if !earlier.is_empty() {
-        let names: Vec<String> = earlier.iter().map(|version| shell::path(version).to_string()).collect();
-        return Some(format!(
-            "{} takes {} MB, and {} {} MB; to delete those:\n    rm -r {}",
-            options.directory.display(),
-            bytes / 1_000_000,
-            count(earlier.len(), "earlier version"),
-            of_earlier / 1_000_000,
-            names.join(" ")
-        ));
-    }
+    let of_earlier = match earlier.len() {
+        0 => String::new(),
+        versions => format!(", and {} {} MB", count(versions, "earlier version"), of_earlier / 1_000_000),
+    };
     let advice = match kept().any(RunRecord::is_ok) {
         true => "--keep failed keeps less",
         false => "--keep none keeps less",
     };
-    Some(format!("{} takes {} MB; {advice}", options.directory.display(), bytes / 1_000_000))
+    Some(format!("{} takes {} MB{of_earlier}; {advice}", options.directory.display(), bytes / 1_000_000))
 }
 
 /// Estimates the disk space, in bytes, that a successful run of `bench-cli test` takes. Returns 0 for other

@@ -4,6 +4,7 @@ use bench_test::judge::Findings;
 use bench_test::routes;
 use bench_test::store::maelstrom_log;
 use bench_test::store::maelstrom_log::crash_in;
+use bench_test::store::termination;
 use std::cell::OnceCell;
 use std::fs::File;
 use std::io;
@@ -81,6 +82,11 @@ impl RunFiles {
     /// Returns whether a node timed out on a setup request (`init` or `topology`).
     pub(super) fn is_slow_start(&self, log: &str) -> bool {
         self.abort_reason().map_or_else(|| maelstrom_log::is_slow_start(log), |abort| abort.is_slow_start)
+    }
+
+    /// Returns whether a signal from outside the run has ended a node.
+    pub(super) fn was_terminated(&self, log: &str) -> bool {
+        termination::has_happened(&self.store, log)
     }
 
     /// Returns the findings that the runner stored, or else judges what Maelstrom left.

@@ -163,7 +163,10 @@ impl Engine {
         };
         let output = maelstrom_log::tail(&log)?;
         let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
-        if outcome.status() == Status::Crashed && is_job_being_cancelled(stop).await {
+        if outcome.status() == Status::Crashed
+            && is_job_being_cancelled(stop, request.run.settings.node_count, files.was_terminated(&output))
+                .await
+        {
             return Ok(Err(Interrupted));
         }
         let outcome = outcome.judged(files.findings(&request.run.settings));

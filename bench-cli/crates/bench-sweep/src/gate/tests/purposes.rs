@@ -91,7 +91,7 @@ fn a_failure_of_the_source_as_written_fails_every_gate_whoever_found_it() {
 fn a_failure_that_did_not_repeat_leaves_every_gate_undecided() {
     for (purpose, timeout) in [(Purpose::Grid, 200), (Purpose::AsWritten, WRITTEN_MS)] {
         for reason in [RetryReason::FailedBesideOthers, RetryReason::Requested, RetryReason::Duplicate] {
-            assert_all_say(&with_replaced(purpose, lost(timeout), reason), "Undecided", "--force --jobs 1");
+            assert_all_say(&with_replaced(purpose, lost(timeout), reason), "Undecided", "-2 --jobs 1");
         }
     }
 }

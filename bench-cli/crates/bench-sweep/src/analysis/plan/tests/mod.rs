@@ -60,12 +60,12 @@ fn a_forecast_repeats_no_run_that_has_lost() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
     let probe = "1 Probe with a batcher";
     let check = "4 Check with a batcher + 1 Partitions with a batcher + 1 Grid";
-    assert_eq!(sweep.waves, ["1 Probe", probe, probe, check, "6 Grid with a batcher"]);
+    assert_eq!(sweep.waves, ["1 Probe", probe, probe, check, "2 Grid", "6 Grid with a batcher"]);
     assert!((180..=200).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
 }
 
 #[test]
-fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_one_row() {
+fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written() {
     for (habit, messages) in [(Habit::ForwardsKnown, 400.0), (Habit::ClientWaits, 56.0)] {
         let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
             unbatched(run).with(|record| {
@@ -74,7 +74,7 @@ fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_one_row() {
                 Distribution::set_causes(&mut record.measured.distribution, causes);
             })
         });
-        assert_eq!(sweep.waves, ["1 Probe", "1 Grid"], "{habit:?}");
+        assert_eq!(sweep.waves, ["1 Probe", "1 Grid", "2 Grid"], "{habit:?}");
     }
 }
 
@@ -151,13 +151,13 @@ fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
 }
 
 #[test]
-fn a_long_retry_timer_gets_no_listed_runs() {
+fn a_long_retry_timer_is_only_measured_as_it_is_written() {
     let retries = |run: RunSpec| match run.parameters.first() {
         Some(_) => unbatched(run),
         None => measure(run, |ms| (24.0 + 4800.0 / ms, 80.0), 0.003),
     };
     let sweep = Sweep::with_timer(1000, 1).finished(&retries);
-    assert_eq!((sweep.abridged, sweep.attempts.grid().len()), (Some(Abridged::NoBatchTimeout), 1));
+    assert_eq!((sweep.abridged, sweep.attempts.grid().len()), (Some(Abridged::NoBatchTimeout), 3));
 }
 
 #[test]

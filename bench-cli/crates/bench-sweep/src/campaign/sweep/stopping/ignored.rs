@@ -47,7 +47,7 @@ impl fmt::Display for IgnoredParameter {
         if let Some(flags) = built_with {
             return write!(
                 f,
-                "  the node was built with: {flags}\n  name another constant with --vary, and start over with --force"
+                "  the node was built with: {flags}\n  name another constant with --vary, and give another --name"
             );
         }
         writeln!(f, "  the node was started as: {received}")?;
@@ -64,7 +64,7 @@ impl fmt::Display for IgnoredParameter {
         writeln!(f, "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'")?;
         writeln!(f, "  if it does not batch, add:   --batcher, which shows what batching would give")?;
         writeln!(f, "  to measure it as it is, add: --batch-timeout none")?;
-        write!(f, "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, --force starts over")
+        write!(f, "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, give another --name")
     }
 }
 

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use bench_test::runner::budget::{Ending, Tally};
 use bench_test::spacing::evenly_spaced;
 
 use crate::analysis::advice::{Assessed, Predicted};
@@ -14,12 +15,14 @@ use crate::analysis::parity::Tolerance;
 use crate::analysis::plan::{Agenda, Missing};
 use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, SweepRuns, Warning};
 use crate::engine::in_process::SimulatedRun;
-use crate::record::{Metrics, Outcome, RunRecord};
+use crate::record::{Distribution, Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
 use crate::spec::{Grid, Limits, SweepSpec};
 use crate::stats::groups::Groups;
 use crate::stats::lack_of_fit::LackOfFit;
 use crate::stats::least_squares::Line;
+
+pub(crate) mod versions;
 
 /// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
 pub(crate) fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Agenda) -> bool {
@@ -222,12 +225,29 @@ pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)>
     })
 }
 
-impl crate::record::RunRecord {
-    /// Takes the result from a row whose clients f8b020d3 stopped early. That release marked it only by a warning.
+impl RunRecord {
+    /// Leaves only the count of messages to a row whose clients f8b020d3 stopped early. That release marked it by a
+    /// warning: `it was cut short after 5.6 of 10 s, since its 7500 messages already miss the limit`.
     pub(crate) fn void_if_cut_short(&mut self) {
-        if self.warning().is_some_and(|warning| warning.to_lowercase().contains("it was cut short after ")) {
-            self.measured.status = crate::record::Status::RunnerFailed;
-            "an earlier release cut it short; resuming repeats it".clone_into(&mut self.measured.reason);
-        }
+        let warning = self.warning().unwrap_or_default().to_lowercase();
+        let Some((_, rest)) = warning.split_once("it was cut short after ") else { return };
+        let seconds: f64 =
+            rest.split(' ').next().and_then(|seconds| seconds.parse().ok()).unwrap_or_default();
+        let messages =
+            self.metrics().and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations as f64));
+        let tally = messages.map(|messages| Tally {
+            ending: Ending::OverBudget,
+            messages: messages.round() as u64,
+            messages_before_recovery: 0,
+            elapsed_ms: (1e3 * seconds) as u64,
+        });
+        Distribution::set_tally(&mut self.measured.distribution, tally);
+        self.measured.status = crate::record::Status::RunnerFailed;
+        "an earlier release cut it short; resuming repeats it".clone_into(&mut self.measured.reason);
+    }
+
+    /// Returns whether this is such a row. A run that a later release has stopped has no metrics.
+    pub(crate) fn was_cut_short(&self) -> bool {
+        self.storm().is_some() && self.metrics().is_some()
     }
 }

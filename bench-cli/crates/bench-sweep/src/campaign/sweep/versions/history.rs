@@ -1,0 +1,286 @@
+//! Finds the earlier versions of a sweep, among the folders beside it.
+
+use std::path::{Path, PathBuf};
+
+use bench_test::options::usage::SOURCE_VARIABLE;
+use bench_test::source::Source;
+
+use super::Version;
+use crate::campaign::sweep::origin::{Origin, have_same_code};
+use crate::campaign::sweep::prepared::has_runs;
+use crate::campaign::sweep::{differences, folder};
+use crate::compat::versions as released;
+use crate::spec::SweepSpec;
+use crate::spec::description::SourceTable;
+
+/// A sweep's folder, and the versions before it.
+#[derive(Clone, Debug)]
+pub struct History {
+    /// If the user's path is a symbolic link, this is its target, so that all versions stay on one disk.
+    pub latest: PathBuf,
+    /// See [`Version::series`].
+    pub series: Option<String>,
+    /// Oldest first.
+    pub earlier: Vec<Member>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Member {
+    pub folder: PathBuf,
+    pub version: Version,
+    pub spec: SweepSpec,
+    /// Whether bench-cli is known to have moved it aside. Any other is only shown and compared with.
+    pub is_moved_aside: bool,
+}
+
+impl Member {
+    /// Returns whether it has the node's path, the engine and the settings of `spec`.
+    pub fn is_like(&self, spec: &SweepSpec) -> bool {
+        settings_that_differ(&self.spec, spec).is_empty()
+    }
+}
+
+impl History {
+    /// Reads the versions before the sweep in `directory`, which need not exist. `is_named` is false for a new folder
+    /// that the user has not named, and then `wanted` tells whose sweep it will be.
+    pub fn read(directory: &Path, is_named: bool, wanted: Option<&SweepSpec>) -> History {
+        let latest = resolved(directory);
+        let version = Version::read(&latest);
+        let name = file_name(&latest);
+        let series = match &version {
+            _ if !is_named => None,
+            Some(Version { series, number, .. }) if series.is_none() || is_numbered(&name, *number) => {
+                series.clone()
+            }
+            None if released::is_generated_name(&name) => None,
+            _ => Some(name),
+        };
+        let spec = folder::spec_in(&latest).ok().flatten().or(wanted.cloned());
+        let mut history = History { latest, series, earlier: Vec::new() };
+        let siblings = history.siblings();
+        history.earlier =
+            siblings.iter().filter_map(|sibling| history.stored_member(sibling, spec.as_ref())).collect();
+        let mut released = Vec::from_iter(
+            siblings.iter().filter_map(|sibling| history.released_member(sibling, spec.as_ref())),
+        );
+        history.earlier.append(&mut released);
+        history
+            .earlier
+            .sort_by(|a, b| order(&a.version).cmp(&order(&b.version)).then(a.folder.cmp(&b.folder)));
+        // The user may name any version, and means those before it.
+        if let Some(version) = version.filter(|version| {
+            is_numbered(&file_name(&history.latest), version.number) || version.series.is_none()
+        }) {
+            history.earlier.retain(|member| order(&member.version) < order(&version));
+        }
+        history
+    }
+
+    fn siblings(&self) -> Vec<PathBuf> {
+        let entries = folder::files_in(&Path::new(".").join(self.latest.with_file_name("")));
+        let mut siblings: Vec<PathBuf> =
+            entries.iter().filter_map(|entry| Some(self.latest.with_file_name(entry.file_name()?))).collect();
+        siblings.retain(|sibling| sibling.file_name() != self.latest.file_name());
+        siblings
+    }
+
+    /// Returns `sibling` if its `version.toml` says that it belongs here.
+    fn stored_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
+        let version = Version::read(sibling)?;
+        let spec = folder::spec_in(sibling).ok()??;
+        // The user may have renamed a whole series, or one version of it.
+        let is_moved_aside = version.number.is_some() && self.number_of(sibling) == version.number;
+        let is_member = match &self.series {
+            _ if is_moved_aside => true,
+            Some(_) => version.series == self.series && !is_numbered(&file_name(sibling), version.number),
+            None => version.series.is_none() && latest.is_some_and(|latest| is_same_program(latest, &spec)),
+        };
+        is_member.then(|| Member { folder: sibling.to_owned(), version, spec, is_moved_aside })
+    }
+
+    /// Returns `sibling` if an earlier release, which stored no `version.toml`, took it for a version of this sweep.
+    fn released_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
+        let number = self.number_of(sibling);
+        let has_fitting_name =
+            number.is_some() || self.series.is_none() && released::is_generated_name(&file_name(sibling));
+        if !has_fitting_name || Version::read(sibling).is_some() {
+            return None;
+        }
+        let spec = folder::spec_in(sibling).ok()??;
+        let mut later = latest.into_iter().chain(self.earlier.iter().map(|member| &member.spec)).peekable();
+        let is_alone = later.peek().is_none();
+        let successor = later.find(|later| settings_that_differ(&spec, later).is_empty());
+        let is_moved_aside = number.is_some()
+            && released::was_moved_from(sibling, &file_name(&self.latest)).unwrap_or_else(|| {
+                successor.is_some_and(|later| later.seed == spec.seed && later.label == spec.label)
+            });
+        let version = Version { series: self.series.clone(), number, ..Version::default() };
+        (is_moved_aside || successor.is_some() || is_alone).then(|| Member {
+            folder: sibling.to_owned(),
+            version,
+            spec,
+            is_moved_aside,
+        })
+    }
+
+    /// Returns N if `sibling` is named `LATEST.vN`.
+    fn number_of(&self, sibling: &Path) -> Option<u64> {
+        let number = sibling.extension()?.to_str()?.strip_prefix('v')?.parse::<u32>().ok()?.into();
+        (self.folder_with(number) == sibling).then_some(number)
+    }
+
+    pub(super) fn folder_with(&self, number: u64) -> PathBuf {
+        let mut name = self.latest.file_name().unwrap_or_default().to_owned();
+        name.push(format!(".v{number}"));
+        self.latest.with_file_name(name)
+    }
+
+    /// Returns a number above all whose names are taken, by a version or by anything else.
+    pub(super) fn next_number(&self) -> u64 {
+        self.siblings().iter().filter_map(|sibling| self.number_of(sibling)).max().map_or(1, |last| last + 1)
+    }
+
+    /// Iterates over the versions that may become the latest again, the most recent first.
+    pub(super) fn moved_aside(&self) -> impl Iterator<Item = &Member> {
+        self.earlier.iter().rev().filter(|member| member.is_moved_aside)
+    }
+
+    /// Returns what a version has found out about this very `source`. Returns `None` for new code.
+    pub fn findings_on(&self, source: &mut Source) -> Option<SourceTable> {
+        std::iter::once(&self.latest).chain(self.moved_aside().map(|member| &member.folder)).find_map(
+            |sweep| {
+                let table = folder::build_in(sweep).source?;
+                source.select(&[], &table.vary).ok()?;
+                // Two committed files do not say what was measured.
+                Origin::read(sweep)
+                    .ok()
+                    .flatten()
+                    .is_none_or(|origin| origin.is_of(source, sweep))
+                    .then_some(table)
+            },
+        )
+    }
+
+    /// Lists the folders of all versions that have runs, oldest first. Of those that put the same question to the same
+    /// code, it has only the last.
+    pub fn distinct(&self) -> Vec<PathBuf> {
+        let mut folders: Vec<&PathBuf> = self.earlier.iter().map(|member| &member.folder).collect();
+        folders.retain(|folder| has_runs(folder));
+        folders.push(&self.latest);
+        let mut distinct = Vec::new();
+        for (index, folder) in folders.iter().enumerate() {
+            if !folders[index + 1..].iter().any(|later| repeats(folder, later)) {
+                distinct.push(folder.to_path_buf());
+            }
+        }
+        distinct
+    }
+}
+
+fn resolved(directory: &Path) -> PathBuf {
+    let plain: PathBuf = directory.components().collect();
+    if plain.is_symlink() || plain.file_name().is_none() {
+        Path::new(".").join(&plain).canonicalize().unwrap_or(plain)
+    } else {
+        plain
+    }
+}
+
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+fn is_numbered(name: &str, number: Option<u64>) -> bool {
+    number.is_some_and(|number| name.ends_with(&format!(".v{number}")))
+}
+
+fn order(version: &Version) -> (Option<i64>, Option<u64>) {
+    (version.latest_since_us, version.number)
+}
+
+fn is_same_program(a: &SweepSpec, b: &SweepSpec) -> bool {
+    a.node == b.node && a.has_source() == b.has_source()
+}
+
+/// Returns whether the sweep in `later` makes that in `earlier` needless in a table of versions.
+fn repeats(earlier: &Path, later: &Path) -> bool {
+    let [Ok(Some(before)), Ok(Some(after))] = [earlier, later].map(folder::spec_in) else { return false };
+    let has_rows = folder::has_rows(later) || !folder::has_rows(earlier);
+    has_rows
+        && have_same_code(earlier, later)
+        && before.limits.iter().all(|limits| after.limits.contains(limits))
+        && settings_that_differ(&before, &after).iter().all(|name| name == "engine")
+}
+
+/// Names the settings in which `wanted` cannot resume `stored`, apart from the seed and what an edit changes.
+pub(super) fn settings_that_differ(stored: &SweepSpec, wanted: &SweepSpec) -> Vec<String> {
+    let other_kind = (stored.has_source() != wanted.has_source()).then(|| "--source".to_owned());
+    let [stored, wanted] = [stored, wanted].map(|spec| {
+        let mut spec = SweepSpec { seed: 0, ..spec.clone() };
+        spec.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
+        spec
+    });
+    differences(&stored, &wanted, true)
+        .into_iter()
+        .map(|(name, ..)| name.to_owned())
+        .chain(other_kind)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::time::Duration;
+
+    use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
+
+    use super::*;
+    use crate::spec::description::Build;
+
+    fn add(results: &Path, name: &str, seed: u64, version: Option<(&str, Option<u64>)>) {
+        let folder = results.join(name);
+        fs::create_dir(&folder).unwrap();
+        let spec =
+            SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &[Duration::from_millis(50)]);
+        folder::write_spec(&folder, &SweepSpec { seed, ..spec }, &Build::default(), true, None).unwrap();
+        if let Some((series, number)) = version {
+            Version { series: Some(series.to_owned()), number, ..Version::default() }.write(&folder).unwrap();
+        }
+    }
+
+    fn members(directory: &Path) -> Vec<(String, bool)> {
+        let earlier = History::read(directory, true, None).earlier;
+        earlier.iter().map(|member| (file_name(&member.folder), member.is_moved_aside)).collect()
+    }
+
+    #[test]
+    fn versions_are_in_numeric_order_and_other_files_only_take_a_number() {
+        let results = tempfile::tempdir().unwrap();
+        for (name, number) in [("a.b.v10", 10), ("a.b.v2", 2)] {
+            add(results.path(), name, 1, Some(("a.b", Some(number))));
+        }
+        add(results.path(), "a.v3", 1, Some(("a", Some(3))));
+        add(results.path(), "a.b.v04", 1, None);
+        add(results.path(), "a.b.v5", 1, Some(("a.b.v5", None)));
+        fs::write(results.path().join("a.b.v11"), "").unwrap();
+        let directory = results.path().join("a.b/");
+        assert_eq!(members(&directory), [("a.b.v2".to_owned(), true), ("a.b.v10".to_owned(), true)]);
+        assert_eq!(History::read(&directory, true, None).next_number(), 12);
+        assert_eq!(members(&results.path().join("a.b.v10")), []);
+    }
+
+    #[test]
+    fn a_folder_that_the_user_has_renamed_or_may_have_named_is_only_shown() {
+        let results = tempfile::tempdir().unwrap();
+        add(results.path(), "mine", 1, None);
+        add(results.path(), "mine.v1", 1, None);
+        add(results.path(), "mine.v2", 2, None);
+        add(results.path(), "naive", 1, Some(("mine", Some(3))));
+        let expected = [("mine.v1", true), ("mine.v2", false), ("naive", false)];
+        assert_eq!(
+            members(&results.path().join("mine")),
+            expected.map(|(name, is_moved)| (name.to_owned(), is_moved))
+        );
+    }
+}

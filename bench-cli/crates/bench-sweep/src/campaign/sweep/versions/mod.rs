@@ -1,0 +1,24 @@
+//! The versions of a sweep: one for each edit of its node.
+//!
+//! The latest is in the folder that the user names, such as `results/mine`. Earlier ones lie beside it, as `mine.v1`,
+//! `mine.v2` and so on. Sweeps without a name each have a folder of their own, and never move.
+//!
+//! | module | its job |
+//! |---|---|
+//! | `version` | `version.toml`, which says that a folder is a version, and of what |
+//! | `history` | finds the earlier versions of a sweep |
+//! | `succession` | decides which version a command's folder must hold |
+//! | `relocation` | moves a sweep's own files, and no others |
+//! | `lock` | keeps other commands out of the folder meanwhile |
+
+mod history;
+mod lock;
+mod relocation;
+mod succession;
+mod version;
+
+pub use self::history::{History, Member};
+pub use self::lock::Lock;
+pub use self::relocation::{IsReport, Relocation};
+pub use self::succession::{Reason, Request, Succession};
+pub use self::version::{VERSION_FILE, Version};

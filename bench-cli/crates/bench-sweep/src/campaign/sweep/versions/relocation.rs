@@ -1,0 +1,114 @@
+//! Moves a sweep to a folder beside its own. Only the files that bench-cli has written move, so the user's files and
+//! other sweeps stay where they are, and the locked folder stays the same.
+//!
+//! The move is first written down in the locked folder. If it is killed halfway, the next command completes it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use serde::{Deserialize, Serialize};
+
+use super::{VERSION_FILE, Version};
+use crate::campaign::answer::manifest;
+use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::campaign::sweep::folder::{self, IGNORE_FILE, read_toml, replace_file};
+use crate::spec::file::SPEC_FILE;
+
+const JOURNAL_FILE: &str = ".moving";
+
+/// Tells whether an entry of a sweep's folder is one of its reports, plots or patches.
+pub type IsReport = fn(&Path) -> bool;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Relocation {
+    /// The names of the two folders. One of them is the locked one.
+    from: PathBuf,
+    to: PathBuf,
+    entries: Vec<PathBuf>,
+    /// What the sweep is after the move.
+    version: Version,
+}
+
+impl Relocation {
+    pub(super) fn new(from: &Path, to: &Path, version: Version, is_report: IsReport) -> Relocation {
+        let name = |path: &Path| PathBuf::from(path.file_name().unwrap_or_default());
+        let entries = own_entries(from, is_report).iter().map(|entry| name(entry)).collect();
+        Relocation { from: name(from), to: name(to), entries, version }
+    }
+
+    /// Completes the move that a killed command has begun in the `locked` folder, if there is one.
+    pub fn complete(locked: &Path) -> anyhow::Result<()> {
+        if !locked.join(JOURNAL_FILE).exists() {
+            return Ok(());
+        }
+        read_toml::<Relocation>(&locked.join(JOURNAL_FILE))?.map_or(Ok(()), |begun| begun.execute(locked))
+    }
+
+    pub(super) fn execute(&self, locked: &Path) -> anyhow::Result<()> {
+        let [from, to] = self.folders(locked)?;
+        let moved = self.begin(locked, self.entries.len()).and_then(|()| self.version.write(&to));
+        moved.with_context(|| {
+            format!("cannot move {} to {}; give another --out or --name", from.display(), to.display())
+        })?;
+        fs::remove_file(locked.join(JOURNAL_FILE))?;
+        if from != locked.canonicalize()? {
+            // The user's files keep it.
+            let _ = fs::remove_dir(from);
+        }
+        Ok(())
+    }
+
+    /// Writes the move down, and moves its first `count` entries. Tests stop it after each.
+    pub fn begin(&self, locked: &Path, count: usize) -> anyhow::Result<()> {
+        let [from, to] = self.folders(locked)?;
+        fs::create_dir_all(&to)?;
+        replace_file(&locked.join(JOURNAL_FILE), &toml::to_string(self)?)?;
+        for (index, entry) in self.entries.iter().enumerate().take(count) {
+            if from.join(entry).symlink_metadata().is_err() || to.join(entry).symlink_metadata().is_ok() {
+                continue;
+            }
+            fs::rename(from.join(entry), to.join(entry)).inspect_err(|_| {
+                // Nothing has moved, as from a folder that is a disk of its own.
+                if index == 0 {
+                    let _ = fs::remove_file(locked.join(JOURNAL_FILE)).and_then(|()| fs::remove_dir(&to));
+                }
+            })?;
+        }
+        Ok(())
+    }
+
+    pub fn entry_count(&self) -> usize {
+        self.entries.len()
+    }
+
+    fn folders(&self, locked: &Path) -> anyhow::Result<[PathBuf; 2]> {
+        let locked = locked.canonicalize()?;
+        // Only the names count, whatever the journal says.
+        Ok([&self.from, &self.to].map(|folder| locked.with_file_name(folder.file_name().unwrap_or_default())))
+    }
+}
+
+/// Removes the files of a sweep that has no finished run.
+pub(super) fn discard(directory: &Path, is_report: IsReport) -> anyhow::Result<()> {
+    for entry in own_entries(directory, is_report) {
+        let removed = if entry.is_dir() { fs::remove_dir_all(&entry) } else { fs::remove_file(&entry) };
+        removed.with_context(|| format!("cannot remove {}", entry.display()))?;
+    }
+    Ok(())
+}
+
+/// Lists the entries of `directory` that belong to its sweep. `sweep.toml` comes last, since it marks the others as ours.
+fn own_entries(directory: &Path, is_report: IsReport) -> Vec<PathBuf> {
+    let checks = folder::check_folders(directory);
+    let mut entries = folder::files_in(directory);
+    entries.retain(|entry| match entry.file_name().unwrap_or_default().to_string_lossy().as_ref() {
+        IGNORE_FILE => fs::read_to_string(entry).is_ok_and(|text| text == folder::ignored()),
+        manifest::FOLDER => directory.join(manifest::FILE).exists(),
+        CONFIRM_FOLDER => entry.join(SPEC_FILE).exists(),
+        VERSION_FILE => Version::read(directory).is_some(),
+        _ => folder::is_named_like_ours(entry) || checks.contains(entry) || is_report(entry),
+    });
+    entries.sort_by_key(|entry| entry.ends_with(SPEC_FILE));
+    entries
+}

@@ -1,0 +1,101 @@
+//! `version.toml`: which series a sweep is a version of, and which code it has measured.
+
+use std::path::Path;
+
+use bench_test::source::Commit;
+use serde::{Deserialize, Serialize};
+
+use crate::campaign::sweep::folder::{self, read_toml, replace_file};
+use crate::campaign::sweep::origin::Origin;
+
+pub const VERSION_FILE: &str = "version.toml";
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Version {
+    /// The name of the folder that has the latest version. `None` for a sweep without `--name` and `--out`.
+    pub series: Option<String>,
+    /// Present if bench-cli has moved the sweep aside, to `SERIES.vNUMBER`.
+    pub number: Option<u64>,
+    /// When the sweep became the latest version, in microseconds since 1970. Earlier releases did not store that.
+    pub latest_since_us: Option<i64>,
+    /// The digest of the node, as in `origin.toml`.
+    pub digest: Option<String>,
+    /// The value of `--challenge`, or the last of several.
+    pub challenge: Option<String>,
+    /// The value of `--label`, if a command on this very code had one.
+    pub label: Option<String>,
+    pub git: Option<Commit>,
+}
+
+impl Version {
+    /// Returns `None` for a folder of an earlier release. So does a damaged file, since no measurement depends on it.
+    pub fn read(folder: &Path) -> Option<Version> {
+        read_toml(&folder.join(VERSION_FILE)).ok()?
+    }
+
+    pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
+        let digest = Origin::read(folder).ok().flatten().and_then(|origin| origin.node);
+        let version = Version { digest, ..self.clone() };
+        if Version::read(folder).as_ref() == Some(&version) {
+            return Ok(());
+        }
+        replace_file(&folder.join(VERSION_FILE), &toml::to_string(&version)?)
+    }
+
+    /// Stores this as the latest version, in `folder`. What the folder knows of the same code stays, unless this knows
+    /// better.
+    pub fn store_as_latest(&self, folder: &Path) -> anyhow::Result<()> {
+        let digest = Origin::read(folder).ok().flatten().and_then(|origin| origin.node);
+        let stored = Version::read(folder).filter(|stored| stored.digest == digest).unwrap_or_default();
+        let is_latest_already = stored.number.is_none();
+        let git = match (stored.git, &self.git) {
+            // The first commit that has the code names it, and not one that comes back to it.
+            (Some(first), now) if !first.modified || now.as_ref().is_none_or(|now| now.modified) => {
+                Some(first)
+            }
+            (_, now) => now.clone(),
+        };
+        let latest_since_us = if is_latest_already { stored.latest_since_us } else { None };
+        let latest = Version {
+            series: self.series.clone(),
+            number: None,
+            latest_since_us: latest_since_us.or(Some(jiff::Timestamp::now().as_microsecond())),
+            digest,
+            challenge: self.challenge.clone().or(stored.challenge),
+            label: self.label.clone().or(stored.label),
+            git,
+        };
+        latest.write(folder)
+    }
+
+    /// Returns the challenge of the sweep in `folder`. Of earlier releases, only the limits tell.
+    pub fn challenge_in(folder: &Path) -> Option<String> {
+        let of_limits = || Some(folder::spec_in(folder).ok()??.limits.last()?.goal().challenge?.to_owned());
+        Version::read(folder).and_then(|version| version.challenge).or_else(of_limits)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(subject: &str, modified: bool) -> Version {
+        let git = Commit { commit: subject.to_owned(), subject: subject.to_owned(), modified };
+        Version { git: Some(git), ..Version::default() }
+    }
+
+    #[test]
+    fn a_version_is_named_by_the_first_commit_that_has_its_code() {
+        let folder = tempfile::tempdir().unwrap();
+        for (now, expected) in [
+            (at("Start", true), at("Start", true)),
+            (at("Batch", false), at("Batch", false)),
+            (at("Batch", true), at("Batch", false)),
+            (at("Revert the tree", false), at("Batch", false)),
+        ] {
+            now.store_as_latest(folder.path()).unwrap();
+            assert_eq!(Version::read(folder.path()).unwrap().git, expected.git);
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Gives a sweep's folder to the node as it is now, and says what has moved.
+
+use bench_sweep::campaign::sweep::versions::{History, Reason, Request, Succession, Version};
+use bench_sweep::campaign::sweep::{Existing, Options, folder};
+use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::names::first_names;
+use bench_test::errln;
+use bench_test::source::Source;
+
+use super::SweepArgs;
+use crate::cli::output::{artifacts, files};
+
+/// Returns what the folder of this command is to store about its version.
+pub(super) fn version(history: &History, args: &SweepArgs, options: &Options) -> Version {
+    Version {
+        series: history.series.clone(),
+        challenge: args.description.challenge().map(str::to_owned),
+        label: args.description.label().map(str::to_owned),
+        git: options.kept_node.source().and_then(Source::commit),
+        ..Version::default()
+    }
+}
+
+/// Moves a sweep of other code aside, and brings back one of the node as it is now. `spec` gets the seed of that one.
+pub(super) fn make_way(
+    history: &History,
+    args: &SweepArgs,
+    spec: &mut SweepSpec,
+    options: &mut Options,
+) -> anyhow::Result<()> {
+    let description = &args.description;
+    let request =
+        Request { spec, options, challenge: description.challenge(), has_seed: description.has_seed() };
+    let succession = Succession::new(history, request)?;
+    if succession.is_empty() {
+        return Ok(());
+    }
+    if let Some(member) = succession.back {
+        spec.seed = member.spec.seed;
+        if description.label().is_none() {
+            spec.label.clone_from(&member.spec.label);
+        }
+    }
+    if args.dry_run {
+        pretend(&succession, options);
+        return Ok(());
+    }
+    // An edit that does not compile is no version.
+    options.kept_node.source().map_or(Ok(()), |source| source.build(&[]))?;
+    succession.execute(artifacts::is_own)?;
+    if let Some((reason, aside)) = &succession.aside {
+        errln!("{}; its earlier sweep is now {}", describe(reason), aside.display());
+        if let Err(error) = files::rewrite_reports(aside) {
+            errln!(
+                "warning: the report in {} still names {}: {error:#}",
+                aside.display(),
+                options.directory.display()
+            );
+        }
+    }
+    if let Some(member) = succession.back {
+        errln!(
+            "the node is again that of {}, whose runs are back in {}",
+            member.folder.display(),
+            options.directory.display()
+        );
+    }
+    // The user's files must not look like a folder that no sweep has claimed.
+    if !folder::files_in(&options.directory).is_empty() {
+        version(history, args, options).store_as_latest(&options.directory)?;
+    }
+    Ok(())
+}
+
+/// Says what would move, and lets a dry run read the sweep that it would resume.
+fn pretend(succession: &Succession<'_>, options: &mut Options) {
+    if let Some((_, aside)) = &succession.aside {
+        errln!("{} would move to {}", options.directory.display(), aside.display());
+    }
+    match succession.back {
+        Some(member) => {
+            errln!("{} would move to {}", member.folder.display(), options.directory.display());
+            options.directory.clone_from(&member.folder);
+        }
+        None => options.existing = Existing::Replace,
+    }
+}
+
+fn describe(reason: &Reason) -> String {
+    match reason {
+        Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
+        Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
+        Reason::Engine => "the node gets another engine".to_owned(),
+        Reason::Challenge => "the node gets another challenge".to_owned(),
+    }
+}

@@ -1,0 +1,86 @@
+//! A user's day: random sequences of sweeps, edits and pasted commands, held against a small model after each step.
+//!
+//! A failing test prints its seed, its steps and the last screen. `make props` runs more days.
+
+mod desk;
+mod screen;
+mod steps;
+
+use proptest::prelude::*;
+
+use self::desk::{Design, Desk, Morning};
+use self::steps::{Engine, Step, Sweep};
+
+const SWEEP: Sweep = Sweep { is_named: true, is_answer_only: true };
+
+fn live(morning: Morning, steps: &[Step]) {
+    let mut desk = Desk::new(morning);
+    for (index, step) in steps.iter().enumerate() {
+        println!("step {index} of {morning:?} {steps:?}");
+        desk.take(*step);
+    }
+}
+
+proptest! {
+    // Each attempt to shrink would take seconds.
+    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(4) })]
+
+    #[test]
+    fn no_day_loses_a_run_or_misleads(morning in steps::morning(), steps in steps::day()) {
+        live(morning, &steps);
+    }
+}
+
+#[test]
+fn a_comment_after_ctrl_c_an_undone_bug_and_the_next_challenge() {
+    live(
+        Morning::Empty,
+        &[
+            Step::ChangeChallenge,
+            Step::Stop(SWEEP, 3),
+            Step::Comment,
+            Step::Sweep(SWEEP),
+            Step::Edit(Design::Silent),
+            Step::Sweep(SWEEP),
+            Step::Paste,
+            Step::Undo,
+            Step::AddFile,
+            Step::Sweep(SWEEP),
+            Step::ChangeChallenge,
+            Step::Comment,
+            Step::Sweep(SWEEP),
+            Step::Compare,
+            Step::Paste,
+            Step::PlotVersions,
+        ],
+    );
+}
+
+#[test]
+fn a_patch_and_another_engine_leave_no_old_failure() {
+    live(
+        Morning::Empty,
+        &[
+            Step::Edit(Design::TooPatient),
+            Step::Sweep(SWEEP),
+            Step::ApplyPatch,
+            Step::PlotVersions,
+            Step::Paste,
+            Step::Sweep(SWEEP),
+            Step::ChangeEngine(Engine::Maelstrom),
+            Step::Sweep(SWEEP),
+        ],
+    );
+}
+
+#[test]
+fn an_undone_edit_brings_back_a_version_of_the_last_release() {
+    let mut desk = Desk::new(Morning::OfB1f6f35f);
+    for step in [Step::Undo, Step::Undo, Step::Sweep(SWEEP)] {
+        desk.take(step);
+    }
+    assert_eq!(
+        desk.folders(),
+        ["results/mine", "results/mine.v2", "results/mine.v3"].map(std::path::PathBuf::from)
+    );
+}

@@ -1,0 +1,83 @@
+//! What a user does, and how often.
+
+use proptest::prelude::*;
+
+use super::desk::{Design, Morning};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Sweep {
+    pub is_named: bool,
+    pub is_answer_only: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Engine {
+    Simulated,
+    /// A stand-in for Maelstrom that agrees with simulated time.
+    Maelstrom,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Step {
+    Sweep(Sweep),
+    /// Ctrl-C, once so many runs have ended.
+    Stop(Sweep, usize),
+    Edit(Design),
+    Comment,
+    Undo,
+    ApplyPatch,
+    ChangeChallenge,
+    ChangeEngine(Engine),
+    /// Deletes the folder with this index, modulo their number.
+    Delete(usize),
+    AddFile,
+    AddSweep,
+    PlotVersions,
+    /// Gates the latest sweep against the one before.
+    Compare,
+    /// Runs each command that the last screen has printed.
+    Paste,
+}
+
+pub fn morning() -> impl Strategy<Value = Morning> {
+    prop_oneof![2 => Just(Morning::Empty), 1 => Just(Morning::OfF8b020d3), 1 => Just(Morning::OfB1f6f35f)]
+}
+
+/// A day is a few rounds, each of some changes, a sweep, and a look at its results.
+pub fn day() -> impl Strategy<Value = Vec<Step>> {
+    let round = (prop::collection::vec(change(), 1..=2), sweep(), look())
+        .prop_map(|(changes, sweep, look)| [changes, vec![sweep], look].concat());
+    prop::collection::vec(round, 3..=4).prop_map(|rounds| rounds.concat())
+}
+
+fn change() -> impl Strategy<Value = Step> {
+    let design = prop::sample::select(&[Design::Direct, Design::Hub, Design::TooPatient, Design::Silent][..]);
+    prop_oneof![
+        4 => design.prop_map(Step::Edit),
+        3 => Just(Step::Comment),
+        3 => Just(Step::Undo),
+        2 => Just(Step::ApplyPatch),
+        2 => Just(Step::ChangeChallenge),
+        1 => prop::sample::select(&[Engine::Simulated, Engine::Maelstrom][..]).prop_map(Step::ChangeEngine),
+        1 => (0..4_usize).prop_map(Step::Delete),
+        1 => Just(Step::AddFile),
+        1 => Just(Step::AddSweep),
+    ]
+}
+
+fn sweep() -> impl Strategy<Value = Step> {
+    let flags = (prop::bool::weighted(0.8), prop::bool::weighted(0.85));
+    (flags, prop::option::weighted(0.25, 1..=6_usize)).prop_map(|((is_named, is_answer_only), stop)| {
+        let sweep = Sweep { is_named, is_answer_only };
+        stop.map_or(Step::Sweep(sweep), |runs| Step::Stop(sweep, runs))
+    })
+}
+
+fn look() -> impl Strategy<Value = Vec<Step>> {
+    prop_oneof![
+        Just(vec![]),
+        Just(vec![Step::Paste]),
+        Just(vec![Step::PlotVersions, Step::Paste]),
+        Just(vec![Step::Compare, Step::Paste]),
+    ]
+}
