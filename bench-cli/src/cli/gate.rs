@@ -17,9 +17,9 @@ use super::flags::limits::LimitArgs;
 use super::output::{self, invocation};
 
 /// The exit status of a gate that fails, distinct from those for errors.
-const FAILED: u8 = 3;
+const FAILED: u8 = Gate::FAILED_STATUS;
 /// The exit status of a gate, or a search, that can neither pass nor fail.
-pub(super) const UNDECIDED: u8 = 4;
+pub(super) const UNDECIDED: u8 = Gate::UNDECIDED_STATUS;
 
 /// `--fail-if`.
 #[derive(Clone, Debug, Args)]
@@ -109,9 +109,8 @@ pub(super) fn exit_status<'a>(gates: impl IntoIterator<Item = &'a Gate>) -> Exit
     ExitCode::from(status)
 }
 
-/// Returns the exit status for the gate of one sweep. A run in which the node failed gives 1, as it does without a gate.
 pub(super) fn exit_status_of(runs: &SweepRuns, gate: &Gate) -> ExitCode {
-    if gate::has_failed(runs) { ExitCode::FAILURE } else { exit_status([gate]) }
+    ExitCode::from(gate.exit_status_of(runs))
 }
 
 /// Returns the exit status of a finished sweep without a gate. Says why, if the sweep is undecided.

@@ -57,7 +57,12 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
         answer.contains("at your 120 ms; median ") && answer.contains(" ms (limit 1000), max "),
         "{said}"
     );
-    assert!(answer.ends_with(" ms (limit 2000). It passed 4 fresh runs, and one with partitions."), "{said}");
+    assert!(
+        answer.ends_with(
+            " ms (limit 2000). It passed 4 fresh runs, one with partitions, and one with a cut of 4 s."
+        ),
+        "{said}"
+    );
     let ms: u64 = answer.split(' ').nth(2).unwrap().parse().unwrap();
     assert!((1200..2000).contains(&ms) && ms.is_multiple_of(50), "{said}");
     assert!(

@@ -51,6 +51,8 @@ mod tune;
 mod tune_node;
 mod typed_tables;
 #[cfg(simulated)]
+mod under_maelstrom;
+#[cfg(simulated)]
 mod versions;
 
 // Some tests sweep thousands of runs in this process.

@@ -1,11 +1,12 @@
 //! `bench-cli parity`: compares the medians of two engines.
 
+use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::path::Path;
 
 use predicates::prelude::*;
 
-use crate::common::assert_cli;
+use crate::common::{assert_cli, fixtures};
 
 #[test]
 fn parity_compares_every_strategy_of_two_sweeps() {
@@ -82,4 +83,35 @@ fn parity_compares_the_simulated_tree_with_recorded_runs() {
         .args(["parity", "--engine", "simulated", "--repetitions", "3", "--reference", "tree"])
         .assert()
         .stdout(predicate::str::contains("of 28 medians within the limits (latencies 5 %, msgs/op 2 %)"));
+}
+
+/// Returns the medians of `bench-cli parity` for the hub, in simulated time and under Maelstrom 0.2.4, by timeout.
+fn medians_of_hub() -> BTreeMap<u64, [f64; 2]> {
+    let folder = tempfile::tempdir().unwrap();
+    let mut parity = assert_cli();
+    parity.args(["parity", "--engine", "simulated", "--repetitions", "10", "--seed", "1", "--recorded"]);
+    parity.arg(fixtures().join("hub-under-maelstrom.csv")).arg("--out").arg(folder.path()).assert().code(1);
+    let mut medians = BTreeMap::new();
+    for row in csv::Reader::from_path(folder.path().join("parity.csv")).unwrap().deserialize() {
+        let row: HashMap<String, String> = row.unwrap();
+        if row["quantity"] == "p50_ms" {
+            let pair = ["measured", "recorded"].map(|column| row[column].parse().unwrap());
+            medians.insert(row["batch_timeout_ms"].parse().unwrap(), pair);
+        }
+    }
+    medians
+}
+
+/// Just above a round trip, the clients' values reach the hub at the moment of its flush. See engines.md.
+#[test]
+fn the_hub_agrees_with_maelstrom_except_just_above_a_round_trip() {
+    let medians = medians_of_hub();
+    for timeout_ms in [100, 150, 190, 300, 500] {
+        let [simulated, recorded] = medians[&timeout_ms];
+        assert!((simulated / recorded - 1.0).abs() < 0.06, "{timeout_ms} ms: {simulated} for {recorded}");
+    }
+    let ([before_step, _], [after_step, _]) = (medians[&190], medians[&210]);
+    for timeout_ms in [200, 205, 210] {
+        assert!((after_step..before_step).contains(&medians[&timeout_ms][1]), "{medians:?}");
+    }
 }

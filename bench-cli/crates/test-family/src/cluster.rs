@@ -9,6 +9,7 @@ use bench_harness::launch;
 use bench_harness::network::Delivery;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::run::{Run, RunPhase};
+use bench_harness::schedule::Plan;
 use bench_harness::settings::{Settings, node_names};
 use bench_test::runner::budget::Tally;
 use bench_test::store::journal::Journal;
@@ -48,14 +49,22 @@ struct Network {
     now: Time,
 }
 
-/// Makes one run. `whole` is the time limit of a run that is not short, and `budget` the messages at which this one ends.
+/// What a sweep has put into a run's directory.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Files {
+    /// The messages at which the run ends.
+    pub budget: Option<u64>,
+    pub plan: Option<String>,
+}
+
+/// Makes one run. `whole` is the time limit of a run that is not short.
 pub fn run(
     design: Design,
     timers: Timers,
     settings: &Settings,
     whole: Duration,
     seed: u64,
-    budget: Option<u64>,
+    Files { budget, plan }: Files,
 ) -> Recording {
     let whole = Settings { time_limit: whole, ..settings.clone() };
     let mut processes = Vec::new();
@@ -71,7 +80,11 @@ pub fn run(
         });
     }
     processes.sort_by_key(|process| process.id);
-    let run = Run::new(settings.clone(), node_names(settings.node_count), seed);
+    let names = node_names(settings.node_count);
+    let mut run = Run::new(settings.clone(), names.clone(), seed);
+    if let Some(plan) = plan {
+        run.set_plan(Plan::from_text(&plan, &names, settings).expect("a sweep writes a valid plan"));
+    }
     let mut network = Network { run, journal: Journal::default(), now: Time::ZERO };
     let mut tally = Tally::default();
     while !network.run.is_over() && network.is_within(budget, &mut tally) {

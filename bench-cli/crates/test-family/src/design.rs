@@ -58,9 +58,23 @@ pub enum Bug {
     LosesEarly,
     /// One node drops the values of the last third of a whole run.
     LosesLate,
+    /// It is correct until a partition has the wrong length, or ends at the wrong moment.
+    Repairs(Repair),
 }
 
-const BUGS: [Bug; 13] = [
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Repair {
+    /// It sends a request ten times.
+    GivesUp,
+    /// It doubles the wait before each repeat, without a cap.
+    DoublesWait,
+    /// It sends what a peer lacks only along with a new value.
+    WithNextValue,
+    /// A reply confirms all earlier requests too.
+    AcksPastGap,
+}
+
+const BUGS: [Bug; 17] = [
     Bug::Has(Habit::ClientWaits),
     Bug::Has(Habit::SendsNothing),
     Bug::Has(Habit::SendsOneWay),
@@ -74,6 +88,10 @@ const BUGS: [Bug; 13] = [
     Bug::Has(Habit::SendsToItself),
     Bug::LosesEarly,
     Bug::LosesLate,
+    Bug::Repairs(Repair::GivesUp),
+    Bug::Repairs(Repair::DoublesWait),
+    Bug::Repairs(Repair::WithNextValue),
+    Bug::Repairs(Repair::AcksPastGap),
 ];
 
 impl Design {
@@ -107,7 +125,12 @@ impl Design {
     }
 
     fn can_have_its_bug(self) -> bool {
-        let Some(Bug::Has(habit)) = self.bug else { return true };
+        let habit = match self.bug {
+            Some(Bug::Has(habit)) => habit,
+            Some(Bug::Repairs(Repair::WithNextValue)) => return self.resends(),
+            Some(Bug::Repairs(_)) => return self.content == Content::New && self.replies == Replies::AtOnce,
+            _ => return true,
+        };
         let sends_new = self.content == Content::New;
         let is_prompt = self.sends == Sends::AtOnce;
         match habit {
@@ -129,6 +152,10 @@ impl Design {
         self.bug == Some(Bug::Has(habit))
     }
 
+    pub(crate) fn repairs(self, repair: Repair) -> bool {
+        self.bug == Some(Bug::Repairs(repair))
+    }
+
     pub fn has_timer(self) -> bool {
         self.sends != Sends::AtOnce
             || self.content != Content::New
@@ -142,11 +169,12 @@ impl Design {
     }
 
     /// Returns after how long an unanswered request is repeated. A round trip takes 200 ms.
-    pub(crate) fn retry_ms(self) -> Option<u64> {
+    pub fn retry_ms(self) -> Option<u64> {
         match self.bug? {
             Bug::Has(Habit::RepeatsEarly) => Some(130),
             Bug::Has(Habit::RepeatsBehindBatcher) => Some(230),
-            Bug::Has(Habit::NeverAnswers) => Some(1070),
+            Bug::Has(Habit::NeverAnswers) | Bug::Repairs(Repair::GivesUp | Repair::AcksPastGap) => Some(1070),
+            Bug::Repairs(Repair::DoublesWait) => Some(410),
             _ => None,
         }
     }

@@ -7,5 +7,5 @@ mod cluster;
 mod design;
 mod member;
 
-pub use self::cluster::{Recording, Timers, run};
-pub use self::design::{Bug, Content, Design, Peers, Replies, Sends};
+pub use self::cluster::{Files, Recording, Timers, run};
+pub use self::design::{Bug, Content, Design, Peers, Repair, Replies, Sends};

@@ -10,10 +10,12 @@ use bench_test::causes::Habit;
 use node::Time;
 use serde::{Deserialize, Serialize};
 
+use crate::design::Repair;
 use crate::design::{Bug, Content, Design, Peers, Replies, Sends};
 
 const FULL_BATCH: usize = 4;
 const CAP: usize = 16;
+const MAX_TRIES: u32 = 10;
 const START_DELAY: Duration = Duration::from_secs(1);
 /// A node that forwards known values does so this often, since the cluster has no guard against storms.
 const MAX_FORWARDINGS: u32 = 6;
@@ -52,7 +54,8 @@ pub(crate) struct Member {
     turn: usize,
     last_msg_id: u64,
     next_flush: Time,
-    retries: VecDeque<(Time, NodeId, Message)>,
+    /// By the time at which each is due, with the number of its tries so far.
+    retries: VecDeque<(Time, NodeId, Message, u32)>,
     unanswered_peers: Vec<(NodeId, Message)>,
     unanswered_clients: Vec<(Address, Message)>,
     pub(crate) outbox: Vec<(Address, Message)>,
@@ -96,9 +99,9 @@ impl Member {
             self.flush(now);
         }
         for _ in 0..self.retries.partition_point(|(due, ..)| *due <= now) {
-            let (_, peer, request) = self.retries.pop_front().expect("a retry is due");
+            let (_, peer, request, tries) = self.retries.pop_front().expect("a retry is due");
             if request.msg_id.is_some_and(|msg_id| self.links[&peer].open.contains_key(&msg_id)) {
-                self.transmit(now, peer, request);
+                self.transmit(now, peer, request, tries + 1);
             }
         }
     }
@@ -131,6 +134,9 @@ impl Member {
                 let link = self.links.get_mut(&peer).expect("a reply follows a request");
                 for value in link.open.remove(&msg_id).unwrap_or_default() {
                     link.unconfirmed.remove(&value);
+                }
+                if self.design.repairs(Repair::AcksPastGap) {
+                    link.open.retain(|open, _| *open > msg_id);
                 }
                 if self.design.has(Habit::WaitsForReplies) {
                     self.send_to(now, peer);
@@ -210,7 +216,10 @@ impl Member {
         let is_polling = design.peers == Peers::Star && design.content == Content::InReplies;
         let waits = design.has(Habit::WaitsForReplies);
         let link = self.links.get_mut(&peer).expect("a peer");
-        if is_polling && self.id == NodeId(0) || waits && !link.open.is_empty() {
+        if is_polling && self.id == NodeId(0)
+            || waits && !link.open.is_empty()
+            || design.repairs(Repair::WithNextValue) && link.unsent.is_empty()
+        {
             return;
         }
         let cap = match design.sends {
@@ -241,12 +250,16 @@ impl Member {
             messages: Some(values.to_vec()),
             ..Message::default()
         };
-        self.transmit(now, peer, request);
+        self.transmit(now, peer, request, 1);
     }
 
-    fn transmit(&mut self, now: Time, peer: NodeId, request: Message) {
-        if let Some(ms) = self.design.retry_ms() {
-            self.retries.push_back((now + Duration::from_millis(ms), peer, request.clone()));
+    fn transmit(&mut self, now: Time, peer: NodeId, request: Message, tries: u32) {
+        let gives_up = self.design.repairs(Repair::GivesUp) && tries >= MAX_TRIES;
+        if let Some(ms) = self.design.retry_ms().filter(|_| !gives_up) {
+            let doublings = if self.design.repairs(Repair::DoublesWait) { tries - 1 } else { 0 };
+            let due = now + Duration::from_millis(ms << doublings);
+            let index = self.retries.partition_point(|(earlier, ..)| *earlier <= due);
+            self.retries.insert(index, (due, peer, request.clone(), tries));
         }
         self.outbox.push((Address::Node(peer), request));
     }

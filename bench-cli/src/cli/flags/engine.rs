@@ -127,8 +127,9 @@ impl EngineArgs {
             // each run falls back to real time on its own.
             EngineSource::EarlierRuns => Ok(()),
             _ if is_dry_run => probe::can_simulate(),
-            EngineSource::Flag | EngineSource::Description => probe::simulates(&node),
-            EngineSource::Auto => probe::simulates_workload(&node, &run.settings),
+            // The small probe is quick, but only the user's cluster can refuse a node.
+            _ => probe::simulates_workload(&node, &run.settings)
+                .or_else(|_| probe::simulates_cluster(&node, &run.settings)),
         };
         let Err(reason) = probed else { return Ok(chosen.text) };
         ensure!(chosen.source != EngineSource::Flag, UsageError::new(format!("{reason}; use --real-time")));
@@ -139,14 +140,20 @@ impl EngineArgs {
         Ok(reason)
     }
 
-    /// Says which engine would be faster than Maelstrom, if `spec` takes minutes under it.
-    pub(crate) fn faster_than_maelstrom(&self, spec: &SweepSpec) -> Option<String> {
+    /// Says which engine would be faster than Maelstrom, if the `runs` of `spec` take minutes under it.
+    pub(crate) fn faster_than_maelstrom(
+        &self,
+        spec: &SweepSpec,
+        runs: usize,
+        may_simulate: bool,
+    ) -> Option<String> {
         const MIN_RUNS: usize = 5;
-        (spec.engine == EngineKind::Maelstrom && spec.run_count() >= MIN_RUNS).then(|| {
-            let (flag, gain) = match spec.node == Node::Bundled || probe::can_simulate().is_ok() {
-                true => ("--engine simulated", "takes seconds for a run"),
-                false => ("--real-time", "has several runs at a time"),
-            };
+        (spec.engine == EngineKind::Maelstrom && runs >= MIN_RUNS).then(|| {
+            let (flag, gain) =
+                match spec.node == Node::Bundled || may_simulate && probe::can_simulate().is_ok() {
+                    true => ("--engine simulated", "takes seconds for a run"),
+                    false => ("--real-time", "has several runs at a time"),
+                };
             let replaced = self
                 .maelstrom
                 .as_ref()

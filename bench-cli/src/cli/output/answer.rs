@@ -7,6 +7,7 @@ use bench_report::sentences::answer::{Line, resume_command};
 use bench_report::sentences::forecast::repeat_command;
 use bench_report::sentences::unfinished::confirm_command;
 use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::plan::Proposal;
 use bench_sweep::campaign::answer;
 use bench_test::options::shell;
 use bench_test::output::wrap;
@@ -14,19 +15,17 @@ use bench_test::{errln, out};
 
 use super::{artifacts, invocation, width};
 
-const MAIN_PATCH: &str = "best.patch";
-
 /// Pairs the name of each recommendation's patch with the stored patch of its configuration.
-fn patches<'c>(conclusions: &'c Conclusions<'_>, folder: &Path) -> Vec<(&'c str, PathBuf)> {
-    let recommended = conclusions.decisions().filter_map(|(_, decision)| decision.recommendation());
+fn patches(conclusions: &Conclusions<'_>, folder: &Path) -> Vec<(String, PathBuf)> {
     let mut patches = Vec::new();
-    for best in recommended {
-        let Some(name) = best.patch.as_deref() else { continue };
-        let stored = answer::patch_file(folder, best.run());
-        if best.has_main_patch && name != MAIN_PATCH {
-            patches.push((MAIN_PATCH, stored.clone()));
-        }
-        patches.push((name, stored));
+    for best in conclusions.decisions().filter_map(|(_, decision)| decision.recommendation()) {
+        patches
+            .extend(best.patch_names().map(|name| (name.to_owned(), answer::patch_file(folder, best.run()))));
+    }
+    // `best.patch` is for the last limits, even while only simulated time has an answer to those.
+    for Proposal { patches: names, run, .. } in conclusions.open_proposals() {
+        patches.retain(|(name, _)| !names.contains(name));
+        patches.extend(names.into_iter().map(|name| (name, answer::patch_file(folder, &run))));
     }
     patches
 }
@@ -40,8 +39,8 @@ pub(crate) fn write_patches(conclusions: &Conclusions<'_>, folder: &Path) -> any
     for (name, stored) in patches(conclusions, folder) {
         match fs::read(&stored) {
             Ok(patch) => {
-                artifacts::write(folder, [(name, patch)])?;
-                artifacts::note_written(folder, [name.to_owned()])?;
+                artifacts::write(folder, [(name.as_str(), patch)])?;
+                artifacts::note_written(folder, [name])?;
             }
             Err(error) => {
                 errln!("warning: cannot read {}: {error}; resume the sweep to get {name}", stored.display())
@@ -87,7 +86,7 @@ pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path)
 
 fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> String {
     // A command that writes no report leaves `best.patch` as it is, perhaps for other limits.
-    let is_other = |(own, stored): &(&str, PathBuf)| {
+    let is_other = |(own, stored): &(String, PathBuf)| {
         *own == name && fs::read(stored).ok() != fs::read(folder.join(name)).ok()
     };
     let file = patches(conclusions, folder)

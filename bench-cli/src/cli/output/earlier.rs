@@ -49,6 +49,15 @@ impl Earlier {
         Earlier { versions }
     }
 
+    /// Keeps only what the versions have found in simulated time, since two engines are never compared.
+    pub fn in_simulated_time(&self) -> Earlier {
+        let simulated = |version: &Version| {
+            let runs = SweepRuns::clone(version.runs.simulated.as_deref()?);
+            Some(Version { name: version.name.clone(), runs, ..*version })
+        };
+        Earlier { versions: self.versions.iter().filter_map(simulated).collect() }
+    }
+
     fn alike(&self) -> impl Iterator<Item = &Version> {
         self.versions.iter().filter(|version| version.is_alike)
     }
@@ -78,11 +87,17 @@ impl Earlier {
         }
     }
 
-    /// Prints the change from the latest version that has an answer to the same question, or else the same timeout.
     pub(super) fn print_change(&self, now: &Conclusions<'_>, directory: &Path) {
         if self.versions.is_empty() {
             return;
         }
+        self.change(now).iter().for_each(|line| out!("{line}"));
+        let command = format!("bench-cli plot {} --versions", shell::path(directory));
+        outln!("all versions: {}", invocation::as_typed(&command, None));
+    }
+
+    /// Words the change from the latest version that has an answer to the same question, or else the same timeout.
+    pub fn change(&self, now: &Conclusions<'_>) -> Option<String> {
         let mut pairs = Vec::new();
         for version in &self.versions {
             let changes = changes(&version.runs, now.runs(), now.limits());
@@ -95,7 +110,7 @@ impl Earlier {
                 break;
             }
         }
-        let line = match pairs.iter().find(|(_, changes)| changes.is_ok()).unwrap_or(&pairs[0]) {
+        let line = match pairs.iter().find(|(_, changes)| changes.is_ok()).or(pairs.first())? {
             (version, Ok(changes)) => {
                 change::line(changes).map(|line| format!("since {}: {line}", version.name))
             }
@@ -103,10 +118,7 @@ impl Earlier {
                 Some(format!("no comparison: {}", unpaired.describe([&version.name, "this one"])))
             }
         };
-        line.iter().for_each(|line| out!("{}", wrapped(line, super::width())));
-
-        let command = format!("bench-cli plot {} --versions", shell::path(directory));
-        outln!("all versions: {}", invocation::as_typed(&command, None));
+        line.map(|line| wrapped(&line, super::width()))
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bench_sweep::analysis::plan::Wave;
 use bench_sweep::analysis::runs::Length;
+use bench_sweep::analysis::runs::Purpose;
 use bench_sweep::record::RunRecord;
 
 /// The number of runs that an estimate rests on. Their cost changes with the design and the timeout.
@@ -16,13 +17,15 @@ pub(super) struct Estimate {
     /// The length of the runs of the current wave.
     of_wave: Length,
     runs_after: usize,
+    /// Our own runner makes the runs with cuts, so they say nothing of how long Maelstrom takes.
+    wave_has_cuts: bool,
     /// The lengths and the durations of the latest runs, and whether their time was simulated.
     recent: VecDeque<(Length, Duration, bool)>,
 }
 
 impl Estimate {
     pub fn new(full: Length) -> Estimate {
-        Estimate { full, of_wave: full, runs_after: 0, recent: VecDeque::new() }
+        Estimate { full, of_wave: full, runs_after: 0, wave_has_cuts: false, recent: VecDeque::new() }
     }
 
     pub fn expect(&mut self, wave: Option<&Wave>, runs_after: usize) {
@@ -30,13 +33,21 @@ impl Estimate {
         let short = first.filter(|(batch, _)| batch.is_short());
         self.of_wave = short.map_or(self.full, |(_, run)| Length::of(&run.settings));
         self.runs_after = runs_after;
+        self.wave_has_cuts = first.is_some_and(|(batch, _)| batch.purpose == Purpose::Partitions);
     }
 
     pub fn runs_after(&self) -> usize {
         self.runs_after
     }
 
+    pub fn wave_has_cuts(&self) -> bool {
+        self.wave_has_cuts
+    }
+
     pub fn count(&mut self, record: &RunRecord) {
+        if self.wave_has_cuts {
+            return;
+        }
         let length = if self.of_wave == self.full { self.full } else { Length::of(record.settings()) };
         self.recent.push_front((length, record.measured.duration, record.is_simulated()));
         self.recent.truncate(RECENT);
@@ -67,7 +78,7 @@ impl Estimate {
         jobs: usize,
         each: Option<Duration>,
     ) -> Option<Duration> {
-        let is_full = self.of_wave == self.full;
+        let is_full = self.of_wave == self.full && !self.wave_has_cuts;
         let each = self.duration_of(self.of_wave).or(each.filter(|_| is_full))?;
         let later = self.duration_of(self.full).unwrap_or(each);
         Some(time_left(each, running, unfinished, jobs) + time_left(later, &[], self.runs_after, jobs))

@@ -190,6 +190,9 @@ impl Screen {
             return;
         }
         let after = self.runs_after();
+        if after > 0 && self.whole.as_ref().is_some_and(Estimate::wave_has_cuts) {
+            return self.note(&format!("first {} with partitions; into {directory}", count(runs, "run")));
+        }
         if after > 0 {
             let jobs = describe_parallelism(jobs, runs + after);
             return self.note(&format!("about {}, {jobs}; into {directory}", count(runs + after, "run")));

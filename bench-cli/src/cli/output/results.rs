@@ -2,6 +2,7 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::plan::Wave;
+use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::analysis::runs::{Design, Purpose};
 use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
@@ -68,7 +69,7 @@ impl Group {
         let name = self.name(&first.run);
         match self.purpose {
             _ if correct.is_empty() => None,
-            Purpose::Partitions => Some(format!("{name}, with partitions: correct")),
+            Purpose::Partitions => Some(format!("{name}, with {}: correct", Cuts::describe(&first.run))),
             Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goal))),
             Purpose::Check => {
                 Some(format!("{name}, {}: {}", count(correct.len(), "fresh run"), figures(&correct, goal)))

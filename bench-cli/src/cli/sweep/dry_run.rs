@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use bench_harness::plural::count;
 use bench_sweep::analysis::plan::{Agenda, plan};
 use bench_sweep::campaign::answer;
+use bench_sweep::campaign::answer::simulation::Simulation;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
 use bench_sweep::engine::{Backend, Engine};
@@ -12,6 +13,7 @@ use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::config::ensure_valid_settings;
 use bench_test::options::engine::ClockKind;
 use bench_test::parallel::cores;
+use bench_test::runner::probe;
 use bench_test::{errln, outln};
 
 use super::local::LocalSweep;
@@ -30,6 +32,11 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
         return print_plan(spec, left, None, options);
     }
     let plan = plan(&question, &answer::attempts_so_far(options))?;
+    if Simulation::before(&question, options)?.is_some() && probe::can_simulate().is_ok() {
+        errln!(
+            "the answer comes first in simulated time, if the node can run in it; that saves the short runs"
+        );
+    }
     let skips_listed = plan.abridged.is_some() || args.answer_only && question.may_skip_runs();
     print_plan(spec, if skips_listed { Some(Vec::new()) } else { left }, Some(&plan), options)
 }

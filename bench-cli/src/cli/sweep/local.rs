@@ -2,13 +2,17 @@
 
 use std::path::PathBuf;
 
+use bench_sweep::analysis::SweepRuns;
+use bench_sweep::analysis::plan::plan;
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
+use bench_sweep::campaign::answer::simulation::Simulation;
 use bench_sweep::campaign::sweep::versions::{History, Lock, Relocation, Version};
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder};
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
+use bench_test::options::engine::EngineKind;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
 
@@ -121,13 +125,7 @@ impl LocalSweep {
             earlier.announce();
         }
         screen.note(&format!("engine: {} ({})", self.spec.engine, self.engine_reason));
-        if self.options.shard.is_none() && folder::engine_in(&self.options.directory).is_none() {
-            args.description
-                .engine
-                .faster_than_maelstrom(&self.spec)
-                .iter()
-                .for_each(|note| screen.note(note));
-        }
+
         if let Some(sampled) = self.spec.sampled() {
             screen.note(&format!("sample: {sampled}"));
         }
@@ -157,6 +155,41 @@ impl LocalSweep {
         Ok(question)
     }
 
+    /// Returns what simulated time does before Maelstrom, with the sweep's own question. If it does nothing, and
+    /// Maelstrom will take minutes, names a faster engine.
+    pub fn simulation(
+        &self,
+        args: &SweepArgs,
+        screen: &Screen,
+    ) -> anyhow::Result<Option<(Simulation, Question)>> {
+        let LocalSweep { spec, options, .. } = self;
+        if options.shard.is_some() || spec.engine != EngineKind::Maelstrom {
+            return Ok(None);
+        }
+        sweep::validate(spec, options)?;
+        let question = self.question(args)?;
+        let mut may_simulate = true;
+        if let Some(simulation) = Simulation::before(&question, options)? {
+            let Err(reason) = simulation.probe()? else { return Ok(Some((simulation, question))) };
+            screen.note(&format!("Maelstrom searches by itself, since {reason}"));
+            may_simulate = false;
+        }
+        if folder::engine_in(&options.directory).is_none() {
+            let runs = plan(&question, &SweepRuns::default())?.runs_left();
+            let hint = args.description.engine.faster_than_maelstrom(spec, runs, may_simulate);
+            hint.iter().for_each(|note| screen.note(note));
+        }
+        Ok(None)
+    }
+
+    pub fn earlier(&self) -> Option<&Earlier> {
+        self.earlier.as_ref()
+    }
+
+    pub fn store_version(&self) -> anyhow::Result<()> {
+        self.version.iter().try_for_each(|version| version.store_as_latest(&self.options.directory))
+    }
+
     /// Makes the runs. Also returns the last plan.
     pub fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, Agenda)> {
         let LocalSweep { spec, options, .. } = self;
@@ -174,6 +207,9 @@ impl LocalSweep {
             );
         }
         let mut narration = Narration::new(screen, &question, &options.directory, self.version.as_ref());
+        if spec.engine == EngineKind::Maelstrom {
+            narration.follow_proposals(&answer::attempts_so_far(options));
+        }
         answer::run(&question, options, &mut narration)
     }
 

@@ -6,6 +6,7 @@ mod help;
 mod local;
 mod narration;
 mod shard;
+mod simulation;
 mod slurm;
 mod versions;
 
@@ -16,8 +17,10 @@ use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count, were};
 use bench_report::sentences::storm;
 use bench_sweep::analysis::plan::Abridged;
+use bench_sweep::analysis::plan::Agenda;
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::campaign::answer::simulation::after_opening;
 use bench_sweep::campaign::sweep::{
     CSV_FILE, CannotResume, End, Existing, Options, StoredSweep, SweepResult,
 };
@@ -145,13 +148,19 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
     }
-    let sweep = LocalSweep::new(args)?;
+    let mut sweep = LocalSweep::new(args)?;
     if args.dry_run {
         return dry_run::run(&sweep, args);
     }
+    let mut screen = sweep.announce(args);
+    if let Some((simulation, question)) = sweep.simulation(args, &screen)? {
+        if let Some(status) = simulation::run(&sweep, simulation, &question, args)? {
+            return Ok(status);
+        }
+        sweep.options = after_opening(&sweep.options);
+    }
     let LocalSweep { spec, options, commands, .. } = &sweep;
     let directory = &options.directory;
-    let mut screen = sweep.announce(args);
     if options.shard.is_some()
         && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen)
     {
@@ -170,17 +179,8 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let resume = match ended.end {
         End::Finished => None,
-        End::Interrupted if plan.has_follow_up && plan.runs_left() > 0 => {
-            errln!(
-                "interrupted, with about {} left; to resume:\n  {}",
-                count(plan.runs_left(), "run"),
-                commands.resume
-            );
-            return Ok(ExitCode::from(INTERRUPTED));
-        }
-        End::Interrupted if ended.sweep.records.len() >= ended.sweep.planned || plan.has_follow_up => {
-            errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
-            return Ok(ExitCode::from(INTERRUPTED));
+        End::Interrupted if plan.has_follow_up || ended.sweep.records.len() >= ended.sweep.planned => {
+            return Ok(report_interruption(&plan, commands));
         }
         End::Interrupted => {
             let (done, csv) = (done(&ended.sweep), directory.join(CSV_FILE));
@@ -199,13 +199,24 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     Ok(exit_status(args, ended.sweep, directory, resume))
 }
 
+/// Says how to resume a sweep whose rows do not tell how far it got, and returns the exit status.
+fn report_interruption(plan: &Agenda, commands: &Commands) -> ExitCode {
+    match plan.runs_left() {
+        left if left > 0 && plan.has_follow_up => {
+            errln!("interrupted, with about {} left; to resume:\n  {}", count(left, "run"), commands.resume);
+        }
+        _ => errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume),
+    }
+    ExitCode::from(INTERRUPTED)
+}
+
 /// Prints the verdict of a sweep that a storm has ended before its first row, and returns the exit status.
 fn report_storm(sweep: &SweepResult, args: &SweepArgs, directory: &Path) -> anyhow::Result<ExitCode> {
     let runs = SweepRuns::read_folder(directory, Some(&sweep.spec), &[]);
     if let Some(verdict) =
         args.limits.for_spec(&sweep.spec)?.last().and_then(|limits| storm::verdict(&runs, limits))
     {
-        outln!("{}", wrapped(&verdict, super::output::prose_width()).trim_end());
+        outln!("{}", wrapped(&verdict, super::output::width()).trim_end());
     }
     // A whole run would have failed in the same storm. After a budget, nobody knows.
     let would_fail =

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use bench_report::sentences;
 use bench_sweep::analysis::conclusions::{Candidate, Decision};
+use bench_sweep::analysis::plan::Proposal;
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
@@ -26,7 +27,12 @@ pub(super) struct Narration<'a> {
     results: Results,
     /// The title of each decision that has been announced, with its answer.
     announced: Vec<(String, RunSpec)>,
+    /// The answers of simulated time that Maelstrom has yet to judge.
+    proposals: Vec<Proposal>,
+    /// The answers of a sweep's simulated part are told at its end, with the patches of the whole sweep.
+    is_simulated_part: bool,
     has_offered_to_stop: bool,
+    has_told_loss: bool,
 }
 
 impl<'a> Narration<'a> {
@@ -43,8 +49,52 @@ impl<'a> Narration<'a> {
             version,
             results: Results::default(),
             announced: Vec::new(),
+            proposals: Vec::new(),
+            is_simulated_part: false,
             has_offered_to_stop: false,
+            has_told_loss: false,
         }
+    }
+
+    pub fn of_simulation(
+        screen: &'a mut Screen,
+        question: &'a Question,
+        directory: &'a Path,
+    ) -> Narration<'a> {
+        let mut narration = Narration::new(screen, question, directory, None);
+        narration.is_simulated_part = true;
+        narration
+    }
+
+    /// Has the sweep say what becomes of the simulated answers among its `attempts`.
+    pub fn follow_proposals(&mut self, attempts: &SweepRuns) {
+        self.proposals = Proposal::all(attempts, &self.question.limits);
+        self.proposals.retain(|proposal| proposal.is_open(attempts));
+    }
+
+    /// Says of each simulated answer that Maelstrom has judged whether it stands.
+    fn judge_proposals(&mut self, plan: &Agenda, conclusions: &Conclusions<'_>) -> anyhow::Result<()> {
+        let judged = self.proposals.extract_if(.., |proposal| !proposal.is_open(conclusions.runs()));
+        for Proposal { title, run, design, .. } in judged.collect::<Vec<_>>() {
+            let value = sentences::answer::values(&run);
+            let mut confirmed = decisions(conclusions).filter_map(confirmed_answer);
+            if confirmed
+                .any(|(other, answer)| other == title && answer.configuration() == run.configuration())
+            {
+                self.screen.note(&format!("{title}: Maelstrom confirms {value}{}", design.suffix()));
+                continue;
+            }
+            let why = why_withdrawn(conclusions, &title, &run);
+            let next = if plan.wave.is_some() && !plan.is_answered {
+                ". The search goes on under Maelstrom"
+            } else {
+                ""
+            };
+            self.screen
+                .note(&format!("{title}: Maelstrom disagrees, and {value} is withdrawn, since {why}{next}"));
+            answer::write_patches(conclusions, self.directory)?;
+        }
+        Ok(())
     }
 
     /// Returns the limits beside which results are shown: the last, as for `best.patch`.
@@ -61,10 +111,26 @@ impl<'a> Narration<'a> {
             && spec.first_run().is_ok_and(|listed| record.run.is_on_line_of(&listed))
     }
 
+    /// Says at once that the node, as it is written, fails with partitions. The rest of the sweep cannot change that.
+    fn tell_loss(&mut self, conclusions: &Conclusions<'_>) {
+        let loss =
+            conclusions.decisions().find_map(|(_, decision)| Some((decision.unfitness()?, decision.title())));
+        let Some((loss, title)) = loss.filter(|_| !self.has_told_loss) else { return };
+        if self.question.is_as_written(&loss.record.run) || self.question.written.is_empty() {
+            let lines = sentences::answer::failure_with_partitions(loss, title);
+            self.screen.note(answer::text(&lines, conclusions, self.directory).trim_end());
+            self.has_told_loss = true;
+        }
+    }
+
     /// Withdraws each announced answer that no longer stands, and announces those that are new.
     fn update_answers(&mut self, plan: &Agenda, attempts: &SweepRuns) -> anyhow::Result<()> {
         let conclusions = conclude(attempts, View::new(&self.question.limits));
-        let confirmed: Vec<_> = decisions(&conclusions).filter_map(confirmed_answer).collect();
+        let mut confirmed: Vec<_> = decisions(&conclusions).filter_map(confirmed_answer).collect();
+        if self.is_simulated_part {
+            confirmed.clear();
+        }
+        self.judge_proposals(plan, &conclusions)?;
 
         for (title, run) in self.announced.extract_if(.., |answer| !confirmed.contains(answer)) {
             let value = sentences::answer::values(&run);
@@ -73,6 +139,9 @@ impl<'a> Narration<'a> {
                 why_withdrawn(&conclusions, &title, &run)
             ));
             answer::remove_patches(&conclusions, self.directory)?;
+        }
+        if plan.wave.is_some() && confirmed.is_empty() {
+            self.tell_loss(&conclusions);
         }
         if plan.wave.is_none() || confirmed.is_empty() {
             return Ok(());
@@ -124,6 +193,7 @@ fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> S
         }
         Some(candidate) if !candidate.judgement.is_within_limits() => "a later run missed a limit".to_owned(),
         Some(Candidate { confirmation: Some(_), .. }) => "another value needs fewer messages".to_owned(),
+        None => "the node as it is written does otherwise there".to_owned(),
         _ => "the later runs leave it too little room below a limit".to_owned(),
     }
 }

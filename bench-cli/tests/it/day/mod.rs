@@ -74,6 +74,16 @@ fn a_patch_and_another_engine_leave_no_old_failure() {
 }
 
 #[test]
+fn ctrl_c_after_each_simulated_answer_is_a_way_to_work() {
+    let stop = Step::Stop(SWEEP, 17);
+    let with_maelstrom = Step::ChangeEngine(Engine::Maelstrom);
+    live(
+        Morning::Empty,
+        &[with_maelstrom, stop, Step::Comment, stop, Step::ApplyPatch, Step::Sweep(SWEEP), Step::Paste],
+    );
+}
+
+#[test]
 fn an_undone_edit_brings_back_a_version_of_the_last_release() {
     let mut desk = Desk::new(Morning::OfB1f6f35f);
     for step in [Step::Undo, Step::Undo, Step::Sweep(SWEEP)] {

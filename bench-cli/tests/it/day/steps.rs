@@ -17,6 +17,10 @@ pub enum Engine {
     Maelstrom,
 }
 
+impl Engine {
+    pub const ALL: [Engine; 2] = [Engine::Simulated, Engine::Maelstrom];
+}
+
 #[derive(Clone, Copy, Debug)]
 pub enum Step {
     Sweep(Sweep),
@@ -58,7 +62,7 @@ fn change() -> impl Strategy<Value = Step> {
         3 => Just(Step::Undo),
         2 => Just(Step::ApplyPatch),
         2 => Just(Step::ChangeChallenge),
-        1 => prop::sample::select(&[Engine::Simulated, Engine::Maelstrom][..]).prop_map(Step::ChangeEngine),
+        2 => prop::sample::select(&Engine::ALL[..]).prop_map(Step::ChangeEngine),
         1 => (0..4_usize).prop_map(Step::Delete),
         1 => Just(Step::AddFile),
         1 => Just(Step::AddSweep),
@@ -67,7 +71,7 @@ fn change() -> impl Strategy<Value = Step> {
 
 fn sweep() -> impl Strategy<Value = Step> {
     let flags = (prop::bool::weighted(0.8), prop::bool::weighted(0.85));
-    (flags, prop::option::weighted(0.25, 1..=6_usize)).prop_map(|((is_named, is_answer_only), stop)| {
+    (flags, prop::option::weighted(0.25, 1..=16_usize)).prop_map(|((is_named, is_answer_only), stop)| {
         let sweep = Sweep { is_named, is_answer_only };
         stop.map_or(Step::Sweep(sweep), |runs| Step::Stop(sweep, runs))
     })

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
+use bench_sweep::campaign::answer::simulation::{self, Simulation};
 use bench_sweep::campaign::sweep::{self, Event, Existing, KeptNode, Observer, Options, StoredSweep};
 use bench_sweep::campaign::tune::TuneSpec;
 use bench_sweep::campaign::{answer, confirm, tune};
@@ -19,7 +20,7 @@ use bench_test::source::{Profile, Purpose, Recipe, Source};
 use tempfile::TempDir;
 
 use super::cluster::Cluster;
-use crate::common::{called, program};
+use crate::common::{called, fixtures, program};
 
 pub const LIMITS: [Limits; 1] = [Limits::CHALLENGES[1]];
 
@@ -72,6 +73,12 @@ impl Project {
         Project { folder, spec, node, has_timer }
     }
 
+    /// Gives the sweep the engine Maelstrom, whose runs the cluster answers like any other.
+    pub fn under_maelstrom(mut self) -> Project {
+        self.spec.engine = EngineKind::Maelstrom;
+        self
+    }
+
     /// Replaces the code below the timer.
     pub fn edit(&mut self, code: &str) {
         let path = self.folder.path().join("node.py");
@@ -109,12 +116,22 @@ impl Project {
     pub fn options(&self, folder: &Path) -> Options {
         let mut options = Options::new(folder).unwrap();
         options.programs.bench_cli = called().into();
+        options.programs.maelstrom = Some(fixtures().join("simulating-maelstrom"));
         Options { jobs: NonZeroUsize::new(1), preflight: false, kept_node: self.node.clone(), ..options }
     }
 
     fn sweep(&self, options: &Options, narrator: &mut dyn answer::Narrator) {
         let freedom = Freedom { of_timeouts: true, of_runs: true, of_topology: true, skips_rest: false };
         let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
+        if let Some(Simulation { question: simulated, options: of_simulation }) =
+            Simulation::before(&question, options).unwrap()
+        {
+            simulation::open(&question, options, narrator).unwrap();
+            if answer::run(&simulated, &of_simulation, &mut Strict).unwrap().0.sweep.stopped {
+                return;
+            }
+            simulation::store_progress(&question, options).unwrap();
+        }
         answer::run(&question, options, narrator).unwrap();
     }
 

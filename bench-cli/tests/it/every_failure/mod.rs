@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bench_sweep::analysis::runs::Design;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::sweep::Existing;
 use bench_sweep::gate::Gate;
@@ -47,7 +48,10 @@ struct Case {
 
 impl Case {
     fn new(command: Command, has_timer: bool, follows_topology: bool) -> Case {
-        let project = Project::new(has_timer);
+        Case::of_project(Project::new(has_timer), command, follows_topology)
+    }
+
+    fn of_project(project: Project, command: Command, follows_topology: bool) -> Case {
         let node = Node { follows_topology, waste: 1.0 };
         let cluster = Cluster::new(node, Mishap::None);
         let baseline = execute(&project, command, node, &cluster);
@@ -114,6 +118,14 @@ impl Case {
         let path = folder.path();
         let run = cluster.history.borrow().failed.clone().unwrap();
         let place = run.directory.strip_prefix(path).unwrap();
+        // Maelstrom has the last word, so a simulated failure only chooses where it starts.
+        if place.starts_with(Design::SIMULATED_FOLDER) {
+            let terminal = Folder::read(path).unwrap().terminal();
+            let is_pooled =
+                terminal.text.contains(Design::SIMULATED_FOLDER) || terminal.text.contains("unfinished");
+            self.expect(!is_pooled, &format!("{mishap:?}"), "a simulated run counts as Maelstrom's");
+            return cluster;
+        }
         let failed = Configuration::of(&run.run);
         let situation = format!("{mishap:?} in {}", place.display());
         // The files depend on the subfolder of the failed run, and not on its values.
@@ -339,6 +351,11 @@ fn sweep_of_a_timer_with_tree4() {
 #[test]
 fn sweep_with_both_forecasts() {
     Case::new(Command::Sweep, false, true).check_all();
+}
+
+#[test]
+fn sweep_under_maelstrom() {
+    Case::of_project(Project::new(true).under_maelstrom(), Command::Sweep, false).check_all();
 }
 
 #[test]

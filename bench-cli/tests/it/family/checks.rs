@@ -23,6 +23,7 @@ pub struct Examination {
     pub faults: Vec<String>,
     /// Whether a run has the cause that was planted.
     pub has_found_cause: bool,
+    pub has_recommendation: bool,
     /// Whether a recommended value has missed a limit in a further run.
     pub misses_fresh_run: bool,
 }
@@ -33,8 +34,13 @@ impl Examination {
         let plain = subject.plain_sweep();
         let default = subject.planned_sweep(DEFAULT);
         let answer_only = subject.planned_sweep(Freedom { skips_rest: true, ..DEFAULT });
-        let mut examination =
-            Examination { design, faults: Vec::new(), has_found_cause: false, misses_fresh_run: false };
+        let mut examination = Examination {
+            design,
+            faults: Vec::new(),
+            has_found_cause: false,
+            has_recommendation: false,
+            misses_fresh_run: false,
+        };
         examination.compare_failures(&plain, &default, &answer_only);
         examination.compare_gates(&subject, &plain, &default, &answer_only);
         for (name, swept) in [("the default", &default), ("--answer-only", &answer_only)] {
@@ -124,21 +130,21 @@ impl Examination {
             );
         };
         let mut fresh = RunSpec { seed: Some(4711), ..answer.run().clone() };
+        self.has_recommendation = true;
         self.misses_fresh_run |= !subject.limits.are_met_by(&subject.whole_run(fresh.clone()));
         if subject.limits.challenge().is_empty() {
             return;
         }
         fresh.settings.nemesis.faults = Faults::partition();
         fresh.settings.nemesis.interval = fresh.settings.time_limit / 5;
-        let screen = swept.last_screen();
-        if screen.contains("passed ★") {
+        if !answer.has_unfit_design {
             let record = subject.whole_run(fresh);
             let timeout = record.run.batch_timeout;
             self.expect(
                 record.is_ok(),
                 &format!("{name} passes {timeout:?}, which is {} with partitions", record.measured.status),
             );
-        } else if screen.contains("with partitions it loses") {
+        } else {
             let never_loses = self.design.resends() && self.design.bug.is_none();
             self.expect(!never_loses, &format!("{name} says that it loses values"));
         }
@@ -152,7 +158,7 @@ impl Examination {
                     // This only follows a value that is lost.
                     Habit::OmitsValue => !attempt.record.is_ok(),
                     Habit::RepeatsBehindBatcher => {
-                        attempt.design == Variant::BATCHER && self.design.has(Habit::RepeatsEarly)
+                        attempt.design == Variant::BATCHER && self.design.retry_ms().is_some()
                     }
                     _ => false,
                 };

@@ -3,6 +3,7 @@
 //! SQLite runs its tests with its optimisations on and off in the same way. The nodes are in the crate `test-family`.
 
 mod checks;
+mod partitions;
 mod sample;
 mod subject;
 mod versions;
@@ -37,7 +38,7 @@ fn small(design: Design) -> &'static Size {
     if is_costly && !design.has(Habit::OmitsValue) { &SMALL_AND_TIGHT } else { &SMALL }
 }
 
-/// `miss_percent` of the nodes may get a value that misses in a fresh run.
+/// `miss_percent` of the recommended values may miss in a fresh run.
 fn examine(designs: &[Design], size: fn(Design) -> &'static Size, seed: u64, miss_percent: usize) {
     let mut examinations = Vec::new();
     in_parallel(
@@ -58,10 +59,11 @@ fn examine(designs: &[Design], size: fn(Design) -> &'static Size, seed: u64, mis
     );
     let missed = examinations.iter().filter(|examination| examination.misses_fresh_run);
     let missed: Vec<Design> = missed.map(|examination| examination.design).collect();
-    println!("{} recommended values miss in a fresh run", missed.len());
+    let recommended = examinations.iter().filter(|examination| examination.has_recommendation).count();
+    println!("{} of {recommended} recommended values miss in a fresh run", missed.len());
     let faults: Vec<String> = examinations.into_iter().flat_map(|examination| examination.faults).collect();
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert!(100 * missed.len() <= miss_percent * designs.len(), "{missed:#?}");
+    assert!(100 * missed.len() <= miss_percent * recommended, "{missed:#?}");
     assert!(5 * found >= 4 * planted);
 }
 

@@ -15,7 +15,8 @@ fn pairs(design: Design) -> Vec<Pair> {
         None => 0,
         Some(Bug::LosesEarly) => 1,
         Some(Bug::LosesLate) => 2,
-        Some(Bug::Has(habit)) => 3 + habit as u8,
+        Some(Bug::Repairs(repair)) => 3 + repair as u8,
+        Some(Bug::Has(habit)) => 7 + habit as u8,
     };
     let choices = [design.peers as u8, design.sends as u8, design.content as u8, design.replies as u8, bug];
     let fields = (0..choices.len()).flat_map(|second| (0..second).map(move |first| [first, second]));

@@ -13,14 +13,14 @@ use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
-use bench_sweep::gate::{self, Gate, GatedSweep};
+use bench_sweep::gate::{self, GatedSweep};
 use bench_sweep::record::{Measured, RunRecord};
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::{Limits, RunSpec};
 use bench_test::options::value_list::ValueList;
-use bench_test::runner::budget;
+use bench_test::runner::{PLAN_FILE, budget};
 use tempfile::TempDir;
-use test_family::{Design, Recording, Timers};
+use test_family::{Design, Files, Recording, Timers};
 
 use crate::every_failure::commands::{Project, Strict};
 
@@ -32,8 +32,7 @@ pub struct Size {
     pub limits: Limits,
 }
 
-/// A run with its budget.
-type Key = (RunSpec, Option<u64>);
+type Key = (RunSpec, Files);
 
 /// Makes runs of one design. The sweeps share most of their runs, so each is made once.
 #[derive(Clone)]
@@ -57,12 +56,12 @@ pub struct Swept {
 }
 
 impl Engine {
-    fn result(&self, run: &RunSpec, budget: Option<u64>) -> EngineResult {
-        let key = (RunSpec { seed: run.seed, ..run.identity() }, budget);
-        self.results.borrow_mut().entry(key).or_insert_with(|| self.simulate(run, budget)).clone()
+    fn result(&self, run: &RunSpec, files: Files) -> EngineResult {
+        let key = (RunSpec { seed: run.seed, ..run.identity() }, files.clone());
+        self.results.borrow_mut().entry(key).or_insert_with(|| self.simulate(run, files)).clone()
     }
 
-    fn simulate(&self, run: &RunSpec, budget: Option<u64>) -> EngineResult {
+    fn simulate(&self, run: &RunSpec, files: Files) -> EngineResult {
         let timers = if run.has_batcher() {
             Timers {
                 own: run.parameters.first().and_then(|(_, value)| value.as_duration()),
@@ -72,13 +71,14 @@ impl Engine {
             Timers { own: run.batch_timeout, batcher: None }
         };
         let Recording { history, journal, counts, tally } =
-            test_family::run(self.design, timers, &run.settings, self.whole, run.seed.unwrap(), budget);
+            test_family::run(self.design, timers, &run.settings, self.whole, run.seed.unwrap(), files);
         stand_in::measure(&run.settings, history, &journal, counts, tally)
     }
 
     fn serve(&self, request: &RunRequest) -> EngineResult {
-        let budget = fs::read_to_string(request.directory.join(budget::FILE)).ok();
-        self.result(&request.run, budget.map(|messages| messages.parse().unwrap()))
+        let read = |file| fs::read_to_string(request.directory.join(file)).ok();
+        let budget = read(budget::FILE).map(|messages| messages.parse().unwrap());
+        self.result(&request.run, Files { budget, plan: read(PLAN_FILE) })
     }
 }
 
@@ -125,7 +125,7 @@ impl Subject {
 
     /// Makes `run` without any shortcut.
     pub fn whole_run(&self, run: RunSpec) -> RunRecord {
-        let outcome = self.engine.result(&run, None).outcome;
+        let outcome = self.engine.result(&run, Files::default()).outcome;
         let measured =
             Measured { status: outcome.status(), figures: outcome.metrics().cloned(), ..Measured::default() };
         RunRecord { run, measured }
@@ -176,11 +176,7 @@ impl Swept {
     /// Returns the exit status of `--fail-if condition`.
     pub fn exit_status(&self, condition: &str) -> u8 {
         let gated = GatedSweep::new("out", &self.stored, &self.runs);
-        match gate::conditions(&gated, &[condition.parse().unwrap()], &self.conclusions()) {
-            _ if gate::has_failed(&self.runs) => 1,
-            Gate::Pass(_) => 0,
-            Gate::Fail(_) => 3,
-            Gate::Undecided(_) => 4,
-        }
+        gate::conditions(&gated, &[condition.parse().unwrap()], &self.conclusions())
+            .exit_status_of(&self.runs)
     }
 }

@@ -405,7 +405,11 @@ fn a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     fs::copy(fixtures().join("nodes/source/flood.go"), place.path("main.go")).unwrap();
     let patch = fs::read_to_string(place.path("out/best.patch")).unwrap();
     let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
-    assert!(!resumed.contains("[1/"), "{resumed}");
+    let mut runs = resumed.lines().filter(|line| line.starts_with('['));
+    assert!(
+        runs.next().is_some_and(|run| run.contains("with a long cut")) && runs.next().is_none(),
+        "{resumed}"
+    );
     assert!(fs::read_to_string(place.path("out/best.patch")).unwrap().ends_with(&patch));
 }
 

@@ -53,7 +53,8 @@ fn every_view_leads_with_the_missed_limits() {
     let quiet = test("-q");
     let verdict = quiet.lines().next().unwrap();
     assert!(
-        verdict.starts_with("Challenge 3d failed: median ") && verdict.ends_with("(limit 600)"),
+        verdict.starts_with("Challenge 3d failed: median ")
+            && verdict.ends_with("(limit 600). But this run is not challenge 3d, which has --node-count 25."),
         "{quiet}"
     );
     let page = fs::read_to_string(place.path("store/latest/run.html")).unwrap();

@@ -4,6 +4,8 @@ use bench_harness::plural::count;
 use bench_sweep::analysis::conclusions::{
     Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Partitioned, Recommendation,
 };
+use bench_sweep::analysis::plan::Proposal;
+use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::few::SortFew as _;
@@ -88,6 +90,7 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
         }
         None => [decided(conclusions), outlook_lines(conclusions)].concat(),
     };
+    lines.extend(open_proposals(conclusions));
     lines.extend(unfinished::lines(conclusions));
     lines.extend(disclaimers(conclusions).map(Line::Prose));
     lines.extend(changed_files(conclusions));
@@ -97,8 +100,22 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
 /// Like [`all`], for a sweep that was interrupted and names its own command to resume.
 pub fn so_far(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = [decided(conclusions), outlook_lines(conclusions)].concat();
+    lines.extend(open_proposals(conclusions));
     lines.extend(unfinished::sentence("This answer", conclusions).map(Line::Prose));
     lines.extend(changed_files(conclusions));
+    lines
+}
+
+/// Names the answers of simulated time that Maelstrom has yet to judge.
+fn open_proposals(conclusions: &Conclusions<'_>) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for Proposal { title, design, run, patches, .. } in conclusions.open_proposals() {
+        let value = format!("{}{}", values(&run), design.suffix());
+        lines.push(Line::Prose(format!(
+            "{title}: the simulated answer is {value}. Maelstrom has yet to confirm it."
+        )));
+        lines.extend(patches.into_iter().next().map(Line::Patch));
+    }
     lines
 }
 
@@ -133,10 +150,29 @@ fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
     decisions.sort_few_by_key(|(index, decision)| (has_source && decision.remedy().is_some(), *index));
     let mut answers: Vec<Line> =
         decisions.iter().flat_map(|(_, decision)| lines(decision, conclusions)).collect();
+    answers.extend(value_for_all_limits(conclusions).map(Line::Prose));
     if omitted > 0 {
         answers.push(Line::Prose(format!("{omitted} more answers in summary.md")));
     }
     answers
+}
+
+/// Says which of the different answers to two challenges passes both.
+fn value_for_all_limits(conclusions: &Conclusions<'_>) -> Option<String> {
+    let decisions: Vec<&Decision<'_>> = conclusions.decisions().map(|(_, decision)| decision).collect();
+    let ([first, last], [_]) = (&decisions[..], conclusions.scenarios()) else { return None };
+    let answers = [&first.recommendation()?.best, &last.recommendation()?.best];
+    let [one, other] = [first.limits().goal().challenge?, last.limits().goal().challenge?];
+    if answers[0].run().configuration() == answers[1].run().configuration() || first.unfitness().is_some() {
+        return None;
+    }
+    let meets_all = |answer: &&&Candidate<'_>| {
+        decisions.iter().all(|decision| answer.runs.iter().all(|run| decision.limits().are_met_by(run)))
+    };
+    Some(match answers.iter().filter(meets_all).min_by(|a, b| a.messages().total_cmp(&b.messages())) {
+        Some(answer) => format!("{} passes both {one} and {other}.", values(answer.run())),
+        None => format!("Neither value passes both {one} and {other}."),
+    })
 }
 
 fn is_confirmed(decision: &Decision<'_>) -> bool {
@@ -176,6 +212,11 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
         let has_batcher = decision.candidates().iter().any(|candidate| candidate.run().has_batcher());
         let why = match decision.as_it_is() {
             Some(node) => forecast::as_it_is(decision, node),
+            None if has_batcher && conclusions.runs().grid().is_empty() && decision.rejections().len() > 1 => {
+                "no forecast can be made, since whole runs behind a batcher did worse than short ones. A node whose \
+                 requests wait for replies starves there"
+                    .to_owned()
+            }
             None if has_batcher => format!("with a batcher, {}", no_answer(decision)),
             None => match (conclusions.runs().gaps.abridged, forecast::as_written(decision, conclusions)) {
                 (Some(Abridged::Fails), Some(node)) => forecast::as_it_is(decision, node),
@@ -224,7 +265,7 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     lines.extend(broken_by_patch(decision, conclusions).map(Line::Prose));
     lines.extend(decision.too_tight().map(too_tight).map(Line::Prose));
     lines.extend(failures_of_search(decision, recommended, conclusions).map(Line::Prose));
-    if let Some(partitioned) = recommended.partitioned.as_ref().filter(|run| !run.record.is_ok())
+    if let Some(partitioned) = recommended.partitioned.first().filter(|run| !run.record.is_ok())
         && decision.unfitness().is_none()
     {
         lines.extend(failure_with_partitions(partitioned, title));
@@ -250,8 +291,9 @@ fn broken_by_patch(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Op
     let failed = conclusions.runs().failures_of_patches(decision.candidates().first()?.run());
     let places = distinct(failed.iter().map(|record| values(&record.run))).join(" and ");
     let what = if failed.first()?.has_lost_values() { "lose values" } else { "fail" };
+    let cuts = Cuts::describe(&failed[0].run);
     Some(format!(
-        "Rejected: {places}, which would make the node {what} with partitions. As it is written, it does not."
+        "Rejected: {places}, which would make the node {what} with {cuts}. As it is written, it does not."
     ))
 }
 
@@ -291,7 +333,7 @@ pub(super) fn failures_at(failed: &[&RunRecord]) -> Option<String> {
     (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
 }
 
-fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>, title: &str) -> Vec<Line> {
+pub fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>, title: &str) -> Vec<Line> {
     let node = if record.run.has_batcher() { "the node behind a batcher" } else { "the node" };
     let reason = record.measured.reason.trim_end_matches('.');
     let what = if !record.is_result() {
@@ -303,6 +345,10 @@ fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>, ti
             "{title}: {node} has not passed: with partitions it fails ({}: {reason})",
             record.measured.status
         )
+    };
+    let what = match Cuts::of(&record.run) {
+        Cuts::Short => what,
+        Cuts::Long => format!("{what}. The run had {}", Cuts::describe(&record.run)),
     };
     let cause =
         Goal::default().cause_of_miss(record).map(|cause| format!(". {}", cause.text.trim_end_matches('.')));
@@ -407,13 +453,22 @@ pub fn values(run: &RunSpec) -> String {
 fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
     /// The ratio to a limit from which another machine or engine can make the difference.
     const TIGHT: f64 = 0.98;
+    let has_survived = !best.best.has_unfit_design && best.partitioned.iter().all(|run| run.record.is_ok());
     let survived =
-        !best.best.has_unfit_design && best.partitioned.as_ref().is_some_and(|run| run.record.is_ok());
+        best.partitioned.iter().filter(|_| has_survived).map(|run| Cuts::describe(&run.record.run));
+    let survived = survived.collect::<Vec<_>>().join(", and one with ");
     let Some(fresh) = best.confirmation else {
-        return survived.then(|| "It passed a run with partitions".to_owned()).into_iter().collect();
+        return (!survived.is_empty())
+            .then(|| format!("It passed a run with {survived}"))
+            .into_iter()
+            .collect();
     };
     let passed: Vec<_> = fresh.runs.iter().filter(|run| goal.is_met_by(run)).collect();
-    let partitions = if survived { ", and one with partitions" } else { "" };
+    let partitions = match best.partitioned.len() {
+        _ if survived.is_empty() => String::new(),
+        1 => format!(", and one with {survived}"),
+        _ => format!(", one with {survived}"),
+    };
     let tight = goal.loads(&passed).into_iter().find(|(_, load)| *load > TIGHT).map(|(metric, load)| {
         format!("Its {} came within {:.0} % of the limit", metric.label, (100.0 * (1.0 - load)).ceil())
     });

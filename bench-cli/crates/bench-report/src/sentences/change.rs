@@ -26,7 +26,9 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
         let has_begun_to_fail = change.after.has_failed() && !change.before.has_failed();
         let is_mended = change.before.has_failed() && change.after.verdict.is_recommended;
         let is_decided = change.basis == Basis::Answers || has_begun_to_fail || is_mended;
-        if before != after && is_decided {
+        if change.has_harder_check && change.after.verdict.has_unfit_design && !change.before.has_failed() {
+            clauses.push(format!("{name}: {after}, with partitions that the earlier code has not met"));
+        } else if before != after && is_decided {
             clauses.push(format!("{name}: {before} → {after}"));
         } else if before == after && steps.is_empty() {
             clauses.push(format!("{name}: still {after}"));

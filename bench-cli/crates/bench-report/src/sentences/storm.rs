@@ -2,6 +2,7 @@
 
 use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::plan::Abridged;
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_test::runner::budget::Ending;
 
@@ -18,7 +19,11 @@ pub fn verdict(runs: &SweepRuns, limits: &Limits) -> Option<String> {
     let at_least = record.min_msgs_per_op()?;
     let finding = match limits.msgs_per_op {
         Some(limit) if at_least >= limit => {
-            format!("misses the limit: at least {} msgs/op (limit {limit})", at_least.floor())
+            let so_far = rate(runs, record).filter(|rate| *rate > 1.1 * at_least);
+            let so_far = so_far
+                .map(|rate| format!("about {rate:.0} msgs/op so far, and in a whole run "))
+                .unwrap_or_default();
+            format!("misses the limit: {so_far}at least {} msgs/op (limit {limit})", at_least.floor())
         }
         _ => "sends a storm of messages".to_owned(),
     };
@@ -34,4 +39,13 @@ pub fn verdict(runs: &SweepRuns, limits: &Limits) -> Option<String> {
         tally.messages,
         tally.elapsed_ms as f64 / 1e3
     ))
+}
+
+/// Returns the messages of a stopped run for each operation that was due until then.
+fn rate(runs: &SweepRuns, record: &RunRecord) -> Option<f64> {
+    let attempt = runs.attempts().into_iter().find(|attempt| std::ptr::eq(attempt.record, record))?;
+    let planned = attempt.length.map_or(record.settings().time_limit, |length| length.operations);
+    let tally = record.storm()?;
+    let operations = record.settings().rate * planned.as_secs_f64().min(tally.elapsed_ms as f64 / 1e3);
+    (operations >= 1.0).then(|| tally.messages as f64 / operations)
 }

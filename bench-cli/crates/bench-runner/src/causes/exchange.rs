@@ -18,6 +18,9 @@ pub(super) const MS: u64 = 1_000_000;
 /// A message that a node sends within this time of an event is its reaction.
 pub(super) const REACTION: u64 = 5 * MS;
 
+/// Beyond this, a run is late, and a short timer would pass for a reaction.
+const MAX_LATENESS: u64 = 25 * MS;
+
 type Link = (NodeId, NodeId);
 
 /// A message between nodes that is no reply. Times are in nanoseconds.
@@ -69,6 +72,8 @@ pub(super) struct Exchanges<'a> {
     pub to_self_count: usize,
     /// Twice the median time on the network.
     pub round_trip: u64,
+    /// [`REACTION`], widened by how late this run's messages were. Under Maelstrom, its pipes count in a reaction.
+    pub reaction: u64,
     /// Whether most nodes pass on their first value as it arrives, and not on a tick.
     pub sends_at_once: bool,
     /// When each node has received each content, in order.
@@ -116,7 +121,11 @@ impl<'a> Exchanges<'a> {
             exchanges.add_request(message, link, head);
         }
         delays.sort_unstable();
-        exchanges.round_trip = 2 * delays.get(delays.len() / 2).unwrap_or(&0);
+        let [median, p99] =
+            [50, 99].map(|percentile| *delays.get(delays.len() * percentile / 100).unwrap_or(&0));
+        exchanges.round_trip = 2 * median;
+        // A message passes two pipes, and a random latency is no lateness.
+        exchanges.reaction = REACTION + (2 * (p99 - median)).min(MAX_LATENESS);
         exchanges
             .arrivals
             .values_mut()
@@ -203,7 +212,7 @@ impl<'a> Exchanges<'a> {
             let arrivals = [first_broadcast.get(&Address::Node(node)), first_from_peer.get(&node)];
             let mut arrivals = arrivals.into_iter().flatten().flatten();
             nodes += 1;
-            reacting += usize::from(arrivals.any(|&at| (at..=at + REACTION).contains(&first.sent)));
+            reacting += usize::from(arrivals.any(|&at| (at..=at + self.reaction).contains(&first.sent)));
         }
         2 * reacting > nodes
     }

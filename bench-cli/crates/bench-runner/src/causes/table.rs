@@ -10,6 +10,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::exchange::{Exchanges, MS, REACTION, Request};
 use super::gap::Gap;
 use super::{Explanation, Habit};
+
 use crate::explain::spread;
 use crate::routes::Routes;
 use crate::store::journal::Journal;
@@ -190,7 +191,16 @@ fn is_sending_at_end(requests: &[&Request<'_>], journal: &Journal, round_trip: u
 
 /// Follows a lost value to the last message that should have brought it, such as one across a cut.
 fn omits_value(run: &Run<'_>) -> Option<Count> {
-    Some(Count { percent: ALL, text: spread::in_words(run.history, run.loss?, run.journal)? })
+    let text = skips_node(run).or_else(|| spread::in_words(run.history, run.loss?, run.journal))?;
+    Some(Count { percent: ALL, text })
+}
+
+fn skips_node(Run { history, journal, gap, .. }: &Run<'_>) -> Option<String> {
+    let skipped = gap.as_ref()?.unreached.iter().find(|node| spread::is_skipped(history, journal, **node))?;
+    let name = &history.nodes()[skipped.index()];
+    Some(format!(
+        "No node sent a value to {name} in the whole run. Check that {name} is among the peers of some node."
+    ))
 }
 
 /// Counts the repeats that follow the arrival of a copy. Timers that are a multiple of the latency seem to do so too, so
@@ -224,14 +234,17 @@ fn multiplying_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Reques
 fn circulating_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Request<'e>>> {
     let mut repeats = exchanges.endless_repeats();
     repeats.retain(|request| !request.has_msg_id || request.ignores_reply());
-    let prompted = repeats.iter().filter(|request| exchanges.follows_copy(request, REACTION)).count();
+    let prompted =
+        repeats.iter().filter(|request| exchanges.follows_copy(request, exchanges.reaction)).count();
     (exchanges.sends_at_once && percent(prompted, repeats.len()) >= NEARLY_ALL).then_some(repeats)
 }
 
 /// Returns whether some repeats follow no copy, as those of a value's first node do.
 fn has_retry_timer(exchanges: &Exchanges<'_>) -> bool {
-    let unprompted =
-        exchanges.repeats().filter(|(request, _)| !exchanges.follows_copy(request, 2 * REACTION)).count();
+    let unprompted = exchanges
+        .repeats()
+        .filter(|(request, _)| !exchanges.follows_copy(request, REACTION + exchanges.reaction))
+        .count();
     percent(unprompted, exchanges.repeats().count()) >= SOME && multiplying_copies(exchanges).is_none()
 }
 
@@ -277,9 +290,20 @@ fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
     Some(Count { percent, text })
 }
 
+/// Returns whether single values are repeated for ever, each before the reply to its last copy, as by a call that gives up
+/// too soon.
+fn never_waits_for_reply(exchanges: &Exchanges<'_>) -> bool {
+    let repeats = exchanges.repeats().count();
+    let ignoring = exchanges.repeats().filter(|(request, _)| request.ignores_reply()).count();
+    let waiting = exchanges.repeats().filter(|(request, copy)| {
+        request.has_list || !copy.has_msg_id || copy.answered.is_some_and(|at| at < request.sent)
+    });
+    percent(ignoring, repeats) >= MOST && percent(repeats - waiting.count(), repeats) >= NEARLY_ALL
+}
+
 /// Lists the requests that are sent again while the reply to their last copy is on its way, each with its delay.
 ///
-/// Only retries count: they end with their reply, and go on beside newer requests.
+/// Only retries count: they wait for a reply, and go on beside newer requests.
 fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec<u64>) {
     let early = exchanges.repeats().filter(|(request, copy)| {
         // Without a `msg_id`, nothing shows that the sender waits for an answer.
@@ -289,8 +313,9 @@ fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec
         early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip();
     let ignoring = exchanges.repeats().filter(|(request, _)| request.ignores_reply()).count();
     let overtaken = early.iter().filter(|request| request.is_overtaken).count();
+    let ends_with_reply = percent(ignoring, exchanges.repeats().count()) < MOST;
     let are_retries =
-        percent(ignoring, exchanges.repeats().count()) < MOST && percent(overtaken, early.len()) >= MANY;
+        (ends_with_reply || never_waits_for_reply(exchanges)) && percent(overtaken, early.len()) >= MANY;
     if are_retries { (early, delays) } else { Default::default() }
 }
 
@@ -306,9 +331,11 @@ fn repeats_early(run: &Run<'_>) -> Option<Count> {
     // A later repeat has met a slow peer, and one at once is no timeout.
     let after_ms = median_ms(delays).filter(|ms| (1..=round_trip_ms).contains(ms))?;
     let percent = exchanges.percent(repeats);
+    let and_stop =
+        if never_waits_for_reply(exchanges) { ", and stop once an answer has arrived" } else { "" };
     let text = format!(
         "Requests are sent again after {after_ms} ms, before the answer could arrive: a round trip takes {round_trip_ms} ms. That causes \
-         {percent:.0} % of the messages. Wait longer before sending again."
+         {percent:.0} % of the messages. Wait longer before sending again{and_stop}."
     );
     (!journal.has_batches() && has_retry_timer(exchanges)).then_some(Count { percent, text })
 }

@@ -5,15 +5,20 @@ use std::collections::BTreeMap;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::{Counterexample, list};
 use bench_harness::history::History;
+use bench_harness::history::OpType;
 use bench_harness::network::Loss;
+use bench_harness::settings::Settings;
 
 use crate::store::journal::Journal;
 
 /// The kind of counterexample for a run that ended while a value was still propagating.
 pub const TOO_SHORT: &str = "run-too-short";
 
-/// Relabels a counterexample as [`TOO_SHORT`] if its value was still propagating when the run ended. Returns
-/// any other counterexample unchanged.
+/// The same after the whole recovery of a challenge, which is the node's fault.
+const TOO_SLOW: &str = "spreads-too-slowly";
+
+/// Relabels a counterexample if its value was still propagating when the run ended: as [`TOO_SHORT`], unless the run had
+/// the whole recovery. Returns any other counterexample unchanged.
 pub fn explain(history: &History, journal: &Journal, counterexample: Counterexample) -> Counterexample {
     if !is_propagating(history, journal, &counterexample) {
         return counterexample;
@@ -22,11 +27,19 @@ pub fn explain(history: &History, journal: &Journal, counterexample: Counterexam
     let lacking = list(counterexample.lacking.iter().map(|&read| name(read)));
     let (node, value) = (name(counterexample.moments[0].operation), &counterexample.subjects[0]);
     let words = Counterexample::new(
-        TOO_SHORT,
+        if has_whole_recovery(history) { TOO_SLOW } else { TOO_SHORT },
         &[("node", &node), ("value", value), ("lacking", &lacking)],
         Vec::new(),
     );
     Counterexample { kind: words.kind, headline: words.headline, advice: words.advice, ..counterexample }
+}
+
+fn has_whole_recovery(history: &History) -> bool {
+    let events = history.events();
+    let Some(first_final) = events.iter().position(|event| event.is_final) else { return false };
+    let last_before = events[..first_final].iter().rfind(|event| event.kind == OpType::Invoke);
+    let recovery = Settings::default().recovery.as_nanos() as u64;
+    last_before.is_some_and(|last| events[first_final].time.saturating_sub(last.time) >= recovery)
 }
 
 /// Returns whether a set's value was still propagating at the final reads of the nodes that lack it.
@@ -65,17 +78,20 @@ fn is_propagating(history: &History, journal: &Journal, counterexample: &Counter
 mod tests {
     use std::sync::Arc;
 
-    use bench_harness::settings::Settings;
     use bench_harness::{history, verdict};
     use node::Time;
 
     use super::*;
 
-    /// Returns the anomaly's name for a history in which n0 gets 7 at 1 s and n2 lacks it at 3 s.
+    fn anomaly(messages: &[(u32, u64, Option<u64>)], is_final: bool) -> String {
+        anomaly_at(3000, messages, is_final)
+    }
+
+    /// Returns the anomaly's name for a history in which n0 gets 7 at 1 s and n2 lacks it at `end_ms`.
     ///
     /// `messages` carry the value: each is a receiver, a send time and a delivery time in milliseconds.
     /// `is_final` says whether the reads came after the recovery.
-    fn anomaly(messages: &[(u32, u64, Option<u64>)], is_final: bool) -> String {
+    fn anomaly_at(end_ms: u64, messages: &[(u32, u64, Option<u64>)], is_final: bool) -> String {
         const MS: u64 = 1_000_000;
         let line = |(index, (time, event)): (usize, &(u64, &str))| {
             format!("{{:index {index}, :time {}, {event}}}\n", time * MS)
@@ -83,10 +99,10 @@ mod tests {
         let text: String = [
             (1000, ":type :invoke, :process 0, :f :broadcast, :value 7"),
             (1000, ":type :ok, :process 0, :f :broadcast, :value 7"),
-            (3000, ":type :invoke, :process 0, :f :read, :value nil, :final? true"),
-            (3000, ":type :ok, :process 0, :f :read, :value [7], :final? true"),
-            (3000, ":type :invoke, :process 2, :f :read, :value nil, :final? true"),
-            (3000, ":type :ok, :process 2, :f :read, :value [], :final? true"),
+            (end_ms, ":type :invoke, :process 0, :f :read, :value nil, :final? true"),
+            (end_ms, ":type :ok, :process 0, :f :read, :value [7], :final? true"),
+            (end_ms, ":type :invoke, :process 2, :f :read, :value nil, :final? true"),
+            (end_ms, ":type :ok, :process 2, :f :read, :value [], :final? true"),
         ]
         .iter()
         .enumerate()
@@ -131,5 +147,11 @@ mod tests {
             "Lost value",
             "n2 answered no read after the recovery"
         );
+    }
+
+    #[test]
+    fn after_the_whole_recovery_the_node_is_to_blame() {
+        assert_eq!(anomaly_at(10_900, &[(1, 10_000, Some(10_100))], true), "Run too short");
+        assert_eq!(anomaly_at(11_000, &[(1, 10_000, Some(10_100))], true), "Slow repair");
     }
 }

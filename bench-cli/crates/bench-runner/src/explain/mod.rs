@@ -157,6 +157,12 @@ fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Jou
     let mut changes = timeline::changes(history);
     let cut = journal.and_then(|journal| cut_behind_loss(history, counterexample, journal, &changes));
     changes.retain(|change| change.time < last || Some(change.time) == cut);
+    // Cuts that heal at the same moment leave no state in between.
+    changes.reverse();
+    changes.dedup_by(|change, later| {
+        change.time == later.time && !later.begins && [change.fault, later.fault] == [Fault::Partition; 2]
+    });
+    changes.reverse();
     // The final recovery heals every kind of fault, even one that has already ended. Drop these redundant
     // events.
     changes.dedup_by(|change, earlier| {

@@ -120,12 +120,30 @@ fn is_working_off_backlog(
     newest.is_some_and(|added| *added <= since)
 }
 
+/// Returns whether messages have brought other nodes values, but `node` none that it did not get from a client.
+pub(crate) fn is_skipped(history: &History, journal: &Journal, node: NodeId) -> bool {
+    let mut origins = HashMap::new();
+    for invocation in history.events().iter().filter(|event| event.kind == OpType::Invoke) {
+        if let OpValue::Element(element) = invocation.value {
+            let origin = history.node_named(&history.node_of(invocation.process));
+            origins.insert(json::from_edn(&history.edn(element)).to_string(), origin.map(Address::Node));
+        }
+    }
+    let brings_value = |message: &Message| {
+        let mut numbers = Vec::new();
+        serde_json::from_str(&message.body).iter().for_each(|body| collect_numbers(body, &mut numbers));
+        numbers.iter().filter_map(|number| origins.get(number)).any(|origin| *origin != Some(message.dest))
+    };
+    let mut to_node = journal.messages().iter().filter(|message| message.dest == Address::Node(node));
+    !to_node.any(brings_value) && journal.messages().iter().any(brings_value)
+}
+
 fn collect_numbers(json: &Json, numbers: &mut Vec<String>) {
     match json {
         Json::Number(number) => numbers.push(number.to_string()),
         Json::Array(items) => items.iter().for_each(|item| collect_numbers(item, numbers)),
         Json::Object(fields) => {
-            let own = fields.iter().filter(|(name, _)| *name != "msg_id");
+            let own = fields.iter().filter(|(name, _)| *name != "msg_id" && *name != "in_reply_to");
             own.for_each(|(_, field)| collect_numbers(field, numbers));
         }
         Json::Null | Json::Bool(_) | Json::String(_) => {}

@@ -188,7 +188,8 @@ pub fn execute(
     control: &RunControl,
     on_clock: &mut dyn FnMut(Option<&str>),
 ) -> ExecutedRun {
-    let needs_tracer = spec.output_kill.is_some() || control.plan.is_some();
+    let needs_tracer =
+        spec.output_kill.is_some() || control.plan.as_ref().is_some_and(|plan| !plan.only_isolates());
     let attempt = if needs_tracer || control.keeps_clock { Attempt::Only } else { Attempt::First };
     let until_exact = |spec: &TestConfig, attempt, on_simulated: &mut dyn FnMut()| {
         attempt::until_exact(spec, |testbed| run_once(spec, control, attempt, testbed, on_simulated))

@@ -123,6 +123,25 @@ pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(),
     }
 }
 
+/// Like [`simulates_workload`], with all nodes of `settings`. Some programs hang or crash in a smaller cluster.
+#[doc(hidden)]
+pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
+    let brief = Settings {
+        workload: settings.workload,
+        node_count: settings.node_count,
+        topology: settings.topology,
+        concurrency: Concurrency::PerNode(2),
+        rate: 10.0,
+        time_limit: Duration::from_secs(2),
+        ..Settings::default()
+    };
+    match start(node, &node_names(settings.node_count), brief, ClockKind::Simulated, driver::drive_main_phase)
+    {
+        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
+        _ => Ok(()),
+    }
+}
+
 /// Returns a notice if address randomisation cannot be disabled, so that seeds may not reproduce their runs.
 pub fn address_notice() -> Option<&'static str> {
     let notice = "address randomisation cannot be switched off here (a seccomp profile refuses personality(2)), so a \

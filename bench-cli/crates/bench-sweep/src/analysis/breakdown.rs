@@ -151,7 +151,14 @@ pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
         hops => format!("{hops} hops"),
     };
     let wait = duration(series, &all, Breakdown::wait_ms);
-    Some(format!("a typical value makes {hops} ({} ms), and waits in nodes for {wait}", network(&all)))
+    // The table may have rows of other runs beside these, such as the answer.
+    let place = match &all[..] {
+        _ if series.axis != Parameter::BatchTimeout || series.is_as_it_is() => String::new(),
+        [only] => format!("at {}, ", only.label),
+        [first, last] => format!("at {} and {}, ", first.label, last.label),
+        _ => String::new(),
+    };
+    Some(format!("{place}a typical value makes {hops} ({} ms), and waits in nodes for {wait}", network(&all)))
 }
 
 /// Adds the details to [`cause`], or says why the values were not followed. Returns `None` if no routes were recorded,

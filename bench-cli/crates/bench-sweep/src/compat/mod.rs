@@ -31,8 +31,14 @@ pub(crate) fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], p
         sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
     // A release that writes `freedom` into the manifest also marks an unfinished sweep.
     let has_ended = sweep.freedom.is_some()
-        || plan.missing == [Missing::Partitions] && sweep.has_run_with_partitions() && limits.len() == 1;
+        || plan.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
     has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()
+}
+
+/// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.
+fn has_ended_without_long_cut(sweep: &SweepRuns, limits: &[Limits]) -> bool {
+    let has_forecast = sweep.forecasts.iter().any(SweepRuns::has_run_with_partitions);
+    (sweep.has_run_with_partitions() || has_forecast) && limits.len() == 1
 }
 
 impl Assessed {

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
-use crate::analysis::runs::{Attempt, Design, Failure, FailureKind, Purpose};
+use crate::spec::RunSpec;
+
+use crate::analysis::runs::{Attempt, Cuts, Design, Failure, FailureKind, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
@@ -148,23 +150,40 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
+    /// Returns whether the release that has made this sweep did not try such a node with the partitions of `run`.
+    fn was_spared(&self, run: &RunSpec) -> bool {
+        let cuts = Cuts::of(run);
+        let gone = &self.runs.gaps.missing_files;
+        match cuts {
+            _ if self.runs.has_tried(cuts) => false,
+            Cuts::Long => !gone.iter().any(|file| file.starts_with(Design::LONG_CUT_FOLDER)),
+            // These are a node that is too close to a limit to tell, and one that misses it for want of batches.
+            Cuts::Short => {
+                let limits = self.runs.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
+                let conclusions = conclude(self.runs, View::new(limits));
+                let is_unbatched = run.batch_timeout.is_none() || self.runs.batches == Some(false);
+                let is_spared = conclusions.decisions().any(|(_, decision)| {
+                    decision.too_close().is_some() || is_unbatched && decision.recommendation().is_none()
+                });
+                is_spared
+                    && !gone.iter().any(|file| {
+                        Design::FOLDERS_WITH_PARTITIONS.iter().any(|folder| file.starts_with(folder))
+                    })
+            }
+        }
+    }
+
     /// Fails if the node fails with partitions, unless it does in `baseline` too.
     pub(super) fn check_partitions(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
-        let Some(failed) = self.runs.failed_with_partitions().next() else { return };
         if baseline.runs.failed_with_partitions().next().is_some() {
             return;
         }
-        // A node that is too close to a limit to tell did not get this run from earlier releases.
-        let limits = self.runs.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
-        let is_too_close = conclude(baseline.runs, View::new(limits))
-            .decisions()
-            .any(|(_, decision)| decision.too_close().is_some());
-        if is_too_close
-            && !baseline.runs.has_run_with_partitions()
-            && baseline.runs.gaps.missing_files.is_empty()
-        {
-            return;
-        }
+        let mut failures = self.runs.failed_with_partitions().peekable();
+        let has_failed = failures.peek().is_some();
+        let Some(failed) = failures.find(|failed| !baseline.was_spared(&failed.record.run)) else {
+            let unknown = format!("a failure with partitions, for which {} has no such run", baseline.name);
+            return checks.uncovered.extend(has_failed.then_some(unknown));
+        };
         let failure = format!("{} fails with partitions ({})", self.name, self.describe(failed));
         if baseline.runs.gaps.may_lack_answer {
             checks.doubt(

@@ -19,6 +19,8 @@ mod sweep;
 
 use std::path::PathBuf;
 
+use crate::analysis::SweepRuns;
+
 pub use self::baseline::Required;
 pub use self::conditions::{Condition, conditions, unmet};
 pub use self::failures::{has_failed, unexplained_failure};
@@ -33,6 +35,24 @@ pub enum Gate {
     /// The reasons, each of which completes `FAILED, since …`.
     Fail(Vec<String>),
     Undecided(Doubt),
+}
+
+impl Gate {
+    #[doc(hidden)]
+    pub const FAILED_STATUS: u8 = 3;
+    #[doc(hidden)]
+    pub const UNDECIDED_STATUS: u8 = 4;
+
+    /// Returns the exit status for this gate of `runs`. A run in which the node failed gives 1, as it does without a gate.
+    #[doc(hidden)]
+    pub fn exit_status_of(&self, runs: &SweepRuns) -> u8 {
+        match self {
+            _ if has_failed(runs) => 1,
+            Gate::Pass(_) => 0,
+            Gate::Fail(_) => Gate::FAILED_STATUS,
+            Gate::Undecided(_) => Gate::UNDECIDED_STATUS,
+        }
+    }
 }
 
 /// The sentences that say what a pass covers.

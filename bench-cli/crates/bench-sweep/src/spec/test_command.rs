@@ -1,5 +1,8 @@
 //! Renders one configuration of a sweep as a `bench-cli test` command line.
 
+use std::path::PathBuf;
+
+use bench_harness::settings::Nemesis;
 use bench_harness::settings::Settings;
 use bench_test::challenge::{Challenge, maelstrom_defaults};
 use bench_test::options::engine::EngineKind;
@@ -11,11 +14,13 @@ use super::parameter::BATCH_TIMEOUT;
 use super::{Limits, SweepSpec};
 
 /// What a command needs to repeat one run.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Repetition {
     pub seed: Option<u64>,
     /// Whether the run has failed for a finding that Maelstrom overlooks.
     pub is_strict: bool,
+    /// The file with the plan that the run has followed.
+    pub plan: Option<PathBuf>,
 }
 
 impl SweepSpec {
@@ -31,10 +36,13 @@ impl SweepSpec {
         &self,
         program: &str,
         limits: &Limits,
-        Repetition { seed, is_strict }: Repetition,
+        Repetition { seed, is_strict, plan }: Repetition,
     ) -> Option<String> {
         let Node::Program(bin) = &self.node else { return None };
-        let run = self.first_run().ok()?;
+        let mut run = self.first_run().ok()?;
+        if plan.is_some() {
+            run.settings.nemesis = Nemesis::default();
+        }
         let mut words = vec!["test".to_owned()];
         let implied = match Challenge::ALL.iter().find(|challenge| challenge.name == limits.challenge()) {
             Some(challenge) => {
@@ -54,6 +62,7 @@ impl SweepSpec {
         };
         words.extend(differing_flags(&run.settings, &implied));
         words.extend(seed.into_iter().flat_map(|seed| ["--seed".to_owned(), seed.to_string()]));
+        words.extend(plan.into_iter().flat_map(|plan| ["--replay".to_owned(), plan.display().to_string()]));
         words.extend(is_strict.then(|| "--strict".to_owned()));
         words.extend((self.engine != EngineKind::Simulated).then(|| "--real-time".to_owned()));
         // If a placeholder already passes the batch timeout to the node, omit the variable `BATCH_TIMEOUT_MS`.

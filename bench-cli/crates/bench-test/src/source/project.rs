@@ -141,7 +141,15 @@ fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
 impl Purpose<'_> {
     /// Keeps the programs whose paths below `folder` name the challenge, or else its workload.
     fn narrowed<'p>(self, programs: &'p [PathBuf], folder: &Path) -> Vec<&'p PathBuf> {
+        let workload = self.workload.map_or("", |workload| workload.name());
         let mut left: Vec<&PathBuf> = programs.iter().collect();
+        let is_efficient = self.challenge.is_some_and(|challenge| ["3d", "3e"].contains(&challenge));
+        // Challenge 5c is "efficient" too.
+        let is_of_kafka =
+            |program: &&PathBuf| spaced(&relative(program, folder).to_string_lossy()).contains(" kafka ");
+        if is_efficient && !left.iter().all(is_of_kafka) {
+            left.retain(|program| !is_of_kafka(program));
+        }
         let mut narrow = |any: &[&str]| {
             let has = |program: &&PathBuf| {
                 let path = spaced(&relative(program, folder).to_string_lossy());
@@ -153,11 +161,14 @@ impl Purpose<'_> {
         };
         let challenge = self.challenge.unwrap_or_default();
         let letter = challenge.trim_start_matches(|digit: char| digit.is_ascii_digit());
-        let workload = self.workload.map_or("", |workload| workload.name());
         let noun =
             ["counter", "txn", "unique"].into_iter().find(|noun| workload.contains(noun)).unwrap_or(workload);
         // A number alone, as in `broadcast2`, may count anything.
-        let is_named = (!letter.is_empty() && narrow(&[&spaced(challenge)])) | narrow(&[spaced(noun).trim()]);
+
+        let noun = spaced(noun);
+        let nouns =
+            if is_efficient { vec![noun.trim(), "effic", " 3 d ", " 3 e "] } else { vec![noun.trim()] };
+        let is_named = (!letter.is_empty() && narrow(&[&spaced(challenge)])) | narrow(&nouns);
         if letter.is_empty() || !is_named {
             let number = spaced(challenge.strip_suffix(letter).unwrap_or_default());
             if !narrow(&[&number]) && !is_named {
@@ -165,7 +176,7 @@ impl Purpose<'_> {
             }
         }
         narrow(&[&spaced(letter)]);
-        if ["3d", "3e"].contains(&challenge) {
+        if is_efficient {
             // These two have the titles "Efficient Broadcast, Part I" and "Part II", and one node often solves both.
             if narrow(&["effic"]) {
                 narrow(if letter == "d" { &[" 1 ", " i "] } else { &[" 2 ", " ii "] });
@@ -226,6 +237,9 @@ mod tests {
             ("3b-broadcast 3c-broadcast 3d-broadcast", "3d-broadcast"),
             ("broadcast broadcast-3a broadcast-3b broadcast-3c", "broadcast"),
             ("broadcast broadcast-3b broadcast-3c", "broadcast broadcast-3b broadcast-3c"),
+            ("3a-broadcast 3b-multi-node 3c-fault-tolerant 3d-efficient", "3d-efficient"),
+            ("3a-broadcast 3b-broadcast 3d 5c-efficient-kafka", "3d"),
+            ("broadcast efficient-kafka", "broadcast"),
             ("d.py e.py", "d.py e.py"),
             ("go/cmd/echo rust", "rust"),
             ("echo.py unique-ids.py", "echo.py unique-ids.py"),

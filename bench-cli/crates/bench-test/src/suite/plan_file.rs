@@ -67,9 +67,12 @@ impl PlanFile {
     }
 
     pub(crate) fn plan(&self, config: &TestConfig) -> anyhow::Result<Plan> {
-        ensure!(config.clock == ClockKind::Simulated, "--replay needs simulated time; remove --real-time");
         let plan = Plan::from_text(&self.text, &config.names, &config.settings);
         let plan = plan.with_context(|| format!("{} is not a plan", self.name))?;
+        ensure!(
+            config.clock == ClockKind::Simulated || plan.only_isolates(),
+            "--replay needs simulated time; remove --real-time"
+        );
         for stall in &plan.stalls {
             let location = &stall.location;
             let is_valid = location.parse::<simtime::Location>().is_ok();

@@ -345,6 +345,28 @@ impl RunReport {
         self.judgement.reservations().next()
     }
 
+    /// Says, as the end of the verdict on a missed limit, that the run did not have the challenge's flags.
+    fn deviation(&self) -> String {
+        let TestCase { challenge, config, .. } = &self.case;
+        let Some((challenge, stage)) = challenge else { return String::new() };
+        let name = challenge.name;
+        match stage.deviations(&config.settings, config.max_operations) {
+            flags if flags.is_empty() => String::new(),
+            _ if self.has_faults_beyond_challenge() => {
+                format!(
+                    ". The run is valid, but it is not challenge {name}, whose limits are for a healthy network."
+                )
+            }
+            flags => format!(". But this run is not challenge {name}, which has {flags}."),
+        }
+    }
+
+    /// Returns whether faults can explain a missed limit of the challenge.
+    fn has_faults_beyond_challenge(&self) -> bool {
+        self.challenge.as_ref().is_some_and(|challenge| !challenge.is_passed())
+            && !self.case.config.settings.nemesis.faults.is_empty()
+    }
+
     fn plain_sentence(&self) -> String {
         let name = self.case.challenge_name();
         let subject = name.map_or_else(|| "Test".to_owned(), |name| format!("Challenge {name}"));
@@ -353,6 +375,7 @@ impl RunReport {
             (Verdict::Passed, _, Some((stage, stages))) if stage < stages => {
                 format!("{subject}: stage {stage} of {stages} is valid.")
             }
+            (_, Some(challenge), _) if !challenge.is_passed() => format!("{challenge}{}", self.deviation()),
             (_, Some(challenge), _) => challenge.to_string(),
             (Verdict::Passed, ..) if self.warnings.is_empty() || self.reservation().is_some() => {
                 "Test passed.".to_owned()

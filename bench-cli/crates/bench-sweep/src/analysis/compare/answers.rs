@@ -9,6 +9,7 @@ use super::step::Step;
 use crate::analysis::conclusions::ranking::standing;
 use crate::analysis::conclusions::{Candidate, Decision, RowVerdict};
 use crate::analysis::plan::Abridged;
+use crate::analysis::runs::Cuts;
 use crate::analysis::series::has_idle_timer;
 use crate::analysis::{Conclusions, Metric, SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -69,6 +70,8 @@ pub struct Change<'a> {
     pub after: Side<'a>,
     /// Both designs at a timeout that they share. It tells whether the code or the timeouts make two answers differ.
     pub(super) control: Option<[Side<'a>; 2]>,
+    /// Whether the later design fails only with partitions that the earlier has not met.
+    pub has_harder_check: bool,
 }
 
 /// The timeouts among which a sweep has chosen.
@@ -185,16 +188,25 @@ pub fn pair<'a>(before: &'a SweepRuns, after: &'a SweepRuns, limits: Limits) -> 
         [old, new] => old == new,
     };
     let control = at_equal_timeouts(&old, &new);
+    let failed = Vec::from_iter(after.failed_with_partitions().map(|failed| Cuts::of(&failed.record.run)));
+    let has_harder_check = !failed.is_empty() && !failed.iter().any(|cuts| before.has_tried(*cuts));
     let unpaired = match [&old, &new].map(|conclusions| Answer::from_conclusions(conclusions, &limits)) {
         [Ok(old), Ok(new)] if have_like_scopes => {
-            return Ok(Change { limits, basis: Basis::Answers, before: old.side, after: new.side, control });
+            return Ok(Change {
+                limits,
+                basis: Basis::Answers,
+                before: old.side,
+                after: new.side,
+                control,
+                has_harder_check,
+            });
         }
         [Err(lack), _] => Unpaired::Before(lack),
         [_, Err(lack)] => Unpaired::After(lack),
         [Ok(_), Ok(_)] => Unpaired::Timeouts,
     };
     let [before, after] = control.ok_or(unpaired)?;
-    Ok(Change { limits, basis: Basis::EqualTimeouts, before, after, control: None })
+    Ok(Change { limits, basis: Basis::EqualTimeouts, before, after, control: None, has_harder_check })
 }
 
 /// Pairs two sweeps within each of `limits`, and keeps the pairs on the best basis. Fails if there is none.

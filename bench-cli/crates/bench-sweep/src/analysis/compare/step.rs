@@ -171,7 +171,14 @@ mod tests {
         ] {
             let later = runs(after);
             let [before, later] = [&before, &later].map(|sweep| Answer::new(sweep, &limits).unwrap().side);
-            let change = Change { limits, basis: Basis::Answers, before, after: later, control: None };
+            let change = Change {
+                limits,
+                basis: Basis::Answers,
+                before,
+                after: later,
+                control: None,
+                has_harder_check: false,
+            };
             let steps = change.steps(&[Metric::MsgsPerOp, Metric::P50], NEGLIGIBLE);
             assert_eq!(Vec::from_iter(steps.iter().map(|step| step.significance)), expected, "{after:?}");
         }
@@ -191,6 +198,7 @@ mod tests {
                 before: before.clone(),
                 after: after.clone(),
                 control,
+                has_harder_check: false,
             };
             assert_eq!(change.steps(&[Metric::MsgsPerOp], NEGLIGIBLE)[0].significance, expected);
         }

@@ -45,6 +45,8 @@ pub struct RowVerdict {
     pub is_recommended: bool,
     /// Whether the design fails with partitions, so that the row has not passed, whatever its figures.
     pub has_unfit_design: bool,
+    /// Whether it is the source's own value, and has a single run beside the answer.
+    pub is_single_reference: bool,
 }
 
 impl RowVerdict {
@@ -53,6 +55,7 @@ impl RowVerdict {
         missed: Vec::new(),
         is_recommended: false,
         has_unfit_design: false,
+        is_single_reference: false,
     };
 
     pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
@@ -60,9 +63,12 @@ impl RowVerdict {
         if candidate.runs.iter().any(|run| run.is_storm_beyond(decision.limits())) {
             missed.push(MetricDef::MSGS_PER_OP);
         }
+        let written = decision.recommendation().and_then(|answer| answer.instead_of.as_ref());
         RowVerdict {
             judgement: candidate.judgement,
             has_unfit_design: candidate.has_unfit_design,
+            is_single_reference: candidate.runs.len() == 1
+                && written.is_some_and(|written| written.is(candidate)),
             missed: MetricDef::ALL.iter().copied().filter(|metric| missed.contains(metric)).collect(),
             is_recommended: decision.recommendation().is_some_and(|answer| answer.best.is(candidate)),
         }

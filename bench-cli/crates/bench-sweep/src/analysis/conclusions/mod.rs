@@ -29,7 +29,7 @@ use std::sync::LazyLock;
 pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
 pub use self::decision::{Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
-pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions, with_partitions};
+pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions};
 pub use self::recommendation::{Partitioned, Recommendation};
 pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
@@ -39,6 +39,7 @@ use super::effects::Effects;
 pub use super::fit::Fits;
 use super::pareto::{self, Standing};
 use super::plan::Missing;
+use super::plan::Proposal;
 use super::runs::{Design, Failure, FailureKind};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::record::RunRecord;
@@ -257,6 +258,21 @@ impl<'a> Conclusions<'a> {
     }
 }
 
+impl Conclusions<'_> {
+    /// Lists the values of simulated time that Maelstrom has yet to judge, and for which it has no recommendation.
+    pub fn open_proposals(&self) -> Vec<Proposal> {
+        let mut proposals = Proposal::all(self.runs(), self.limits());
+        proposals.retain(|proposal| {
+            let mut decisions =
+                [self].into_iter().chain(self.with_batcher()).flat_map(Conclusions::decisions);
+            proposal.is_open(self.runs())
+                && !decisions
+                    .any(|(_, other)| other.title() == proposal.title && other.recommendation().is_some())
+        });
+        proposals
+    }
+}
+
 /// Names the patch of each recommendation. The last one, which is that of 3e by default, is also `best.patch`.
 fn name_patches(scenarios: &mut [Scenario<'_>], limits: usize) {
     let decisions = scenarios.iter().flat_map(|scenario| &scenario.decisions);
@@ -283,6 +299,6 @@ fn name_patches(scenarios: &mut [Scenario<'_>], limits: usize) {
 fn patch_name(qualifier: Option<&String>) -> String {
     match qualifier {
         Some(text) => format!("best-{}.patch", plain_name(text).trim_matches('-')),
-        None => "best.patch".to_owned(),
+        None => recommendation::MAIN_PATCH.to_owned(),
     }
 }

@@ -136,7 +136,7 @@ fn answer_entry<'a>(
         name: competitor.name(configuration, field),
         runs: candidate.runs.clone(),
         verdict: Some(RowVerdict::new(candidate, decision)),
-        partitioned: failed.or_else(|| Some(recommendation?.partitioned.as_ref()?.record)),
+        partitioned: failed.or_else(|| Some(recommendation?.partitioned.first()?.record)),
         has_failed_elsewhere: candidate.has_unfit_design,
         lack: lack_of_answer(decision, competitor.conclusions.runs(), limits),
     })

@@ -1,17 +1,16 @@
 //! The answer of a sweep: one configuration, its evidence and its patch. Every command and report prints this value.
 
-use std::time::Duration;
-
-use bench_harness::settings::{Faults, WorkloadKind};
-
 use super::{Candidate, Choice, Decision};
+
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::Confirmation;
+use crate::analysis::runs::{Confirmation, Cuts};
 use crate::record::RunRecord;
 use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// The smallest relative improvement that is worth a change.
 pub(crate) const MIN_GAIN: f64 = 0.03;
+
+pub(super) const MAIN_PATCH: &str = "best.patch";
 
 /// The configuration to use.
 #[derive(Clone, Debug)]
@@ -22,7 +21,8 @@ pub struct Recommendation<'a> {
     /// The source as it is written, if that is another configuration and was measured.
     pub instead_of: Option<Candidate<'a>>,
     pub confirmation: Option<&'a Confirmation>,
-    pub partitioned: Option<Partitioned<'a>>,
+    /// Its runs with partitions. One that has not passed comes first.
+    pub partitioned: Vec<Partitioned<'a>>,
     /// The name of its patch in the sweep's folder.
     pub patch: Option<String>,
     /// Whether that patch is also `best.patch`, as the one for the last limits is.
@@ -52,16 +52,25 @@ impl<'a> Recommendation<'a> {
             (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
         };
         let is_as_written = sweep.is_as_written(best.run());
-        let partitioned = with_partitions(best.run()).and_then(|run| sweep.partitioned(&run));
+        let mut partitioned: Vec<&RunRecord> =
+            Cuts::ALL.iter().filter_map(|cuts| sweep.partitioned(&cuts.apply(best.run())?)).collect();
+        partitioned.sort_by_key(|record| record.is_ok());
         Some(Recommendation {
             best: best.clone(),
             is_as_written,
             instead_of: if is_as_written { None } else { as_written.cloned() },
             confirmation: best.confirmation,
-            partitioned: partitioned.map(|record| Partitioned::new(record, sweep)),
+            partitioned: partitioned.into_iter().map(|record| Partitioned::new(record, sweep)).collect(),
             patch: None,
             has_main_patch: false,
         })
+    }
+
+    /// Lists the files in the sweep's folder that have its patch.
+    pub fn patch_names(&self) -> impl Iterator<Item = &str> {
+        let own = self.patch.as_deref();
+        let main = own.filter(|name| self.has_main_patch && *name != MAIN_PATCH).map(|_| MAIN_PATCH);
+        own.into_iter().chain(main)
     }
 
     /// Returns one run of the configuration.
@@ -113,16 +122,4 @@ impl<'a> Partitioned<'a> {
 pub(crate) fn is_tried_with_partitions(spec: &SweepSpec) -> bool {
     let names_challenge = spec.limits.iter().any(|limits| !limits.challenge().is_empty());
     spec.node != Node::Bundled && (names_challenge || spec.has_source())
-}
-
-/// Returns the run that tries the configuration of `run` with partitions, unless it has faults already.
-pub(crate) fn with_partitions(run: &RunSpec) -> Option<RunSpec> {
-    let mut settings = run.settings.clone();
-    let applies = settings.nemesis.faults.is_empty()
-        && settings.workload == WorkloadKind::Broadcast
-        && settings.node_count > 1;
-    settings.nemesis.faults = Faults::partition();
-    // At the default interval, a run may end before its first partition.
-    settings.nemesis.interval = Duration::from_millis(settings.time_limit.as_millis().div_ceil(5) as u64);
-    applies.then(|| RunSpec { settings, repetition: 1, seed: None, ..run.clone() })
 }

@@ -7,6 +7,7 @@ use bench_test::runner::message_storm;
 use super::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
 use super::listed::missing_rows;
+use super::proposal;
 use super::search::Search;
 use super::steps::Planner;
 use super::wave::at_timeouts;
@@ -70,11 +71,12 @@ impl<'a> Planner<'a> {
         }
         let forecast = self.sweep.of_design(Design::BATCHER).map(SweepRuns::attempts).unwrap_or_default();
         let begun = forecast.first().and_then(|attempt| attempt.record.run.parameters.first());
-        let timer = match (begun, self.timer_behind_batcher().or_else(|| self.timer_without_batches())) {
-            (Some((_, value)), _) => value.to_string(),
-            (None, Some(ms)) => format!("{ms}ms"),
-            (None, None) => return Ok(None),
-        };
+        let lacks_answer = self.found.iter().any(|found| !found.is_confirmed);
+        let proposed = proposal::timer_behind_batcher(self.sweep).filter(|_| lacks_answer);
+        let measured = self.timer_behind_batcher().or_else(|| self.timer_without_batches());
+        let timer =
+            begun.map(|(_, value)| value.to_string()).or(proposed).or(measured.map(|ms| format!("{ms}ms")));
+        let Some(timer) = timer else { return Ok(None) };
         spec.grid.give(TIMER, &timer)?;
         Ok(Some(spec))
     }
@@ -86,12 +88,23 @@ impl<'a> Planner<'a> {
             && self.sweep.of_design(Design::BATCHER).is_none()
     }
 
-    /// Returns whether a forecast without an answer has shown why: its fresh runs fail, or the node swamps its batcher.
+    /// Returns whether a forecast without an answer has shown why: its fresh runs fail or starve, or the node swamps its batcher.
     fn is_forecast_futile(&self) -> bool {
         let Some(forecast) = self.sweep.of_design(Design::BATCHER).filter(|runs| runs.grid().is_empty())
         else {
             return false;
         };
+        let is_starving = |spec: &SweepSpec| {
+            let mut searches = self
+                .question
+                .limits
+                .iter()
+                .map(|limits| Search::new(self.sweep, Design::BATCHER, spec.clone(), *limits));
+            searches.all(|search| search.is_ok_and(|search| search.is_starving()))
+        };
+        if forecast.confirmations.is_empty() && self.batched.as_ref().is_some_and(is_starving) {
+            return true;
+        }
         let mut fresh = forecast.checks.iter().flat_map(|check| &check.runs).peekable();
         match fresh.peek() {
             Some(_) => fresh.all(|record| !record.is_ok()),

@@ -66,6 +66,8 @@ pub(super) struct Line {
     pub failed_ms: Vec<f64>,
     /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast) or lost values.
     pub ceiling_ms: f64,
+    /// No shorter timeout is tried, since one has lost values that the source's own, longer one does not.
+    pub floor_ms: f64,
 }
 
 impl Aim {
@@ -138,7 +140,8 @@ impl<'a> Sample<'a> {
 impl Line {
     pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
         let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
-        let mut line = Line { points: Vec::new(), failed_ms: Vec::new(), ceiling_ms: f64::INFINITY };
+        let mut line =
+            Line { points: Vec::new(), failed_ms: Vec::new(), ceiling_ms: f64::INFINITY, floor_ms: 0.0 };
         for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
             if sample.spoils_forecast() {
@@ -200,7 +203,7 @@ impl Line {
         let possible = |load: f64| {
             let longest = self.longest_possible(fastest, load).min(longest_ms as f64);
             let timeouts = round_timeouts()
-                .skip_while(|ms| *ms < shortest_ms)
+                .skip_while(|ms| *ms < shortest_ms || *ms as f64 <= self.floor_ms)
                 .take_while(move |ms| *ms as f64 <= longest);
             timeouts
                 .filter(move |ms| self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64))

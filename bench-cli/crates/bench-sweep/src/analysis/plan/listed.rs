@@ -30,7 +30,10 @@ impl<'a> Planner<'a> {
 
     /// Returns whether a whole run of the node as it is written would take minutes, and the user has not asked for it.
     pub(super) fn is_storm_as_written(&self) -> bool {
-        self.question.freedom.of_runs && self.look.is_some_and(|look| look.is_storm())
+        let simulated = self.sweep.simulated.as_deref().and_then(|simulated| simulated.storm());
+        let is_storm = self.look.is_some_and(|look| look.is_storm())
+            || simulated.is_some_and(|storm| self.is_as_written(&storm.run));
+        self.question.freedom.of_runs && is_storm
     }
 
     /// Returns the listed runs that are wanted and have not been made.
@@ -59,7 +62,8 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
-        Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs)
+        let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs);
+        Batch { is_for_answer: self.question.freedom.skips_rest, ..batch }
     }
 
     /// Halts until `sweep.csv` has a row, without which no other command can read the sweep.

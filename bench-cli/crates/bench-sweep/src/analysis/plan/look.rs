@@ -10,19 +10,22 @@ use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::steps::Planner;
 use super::{Abridged, Batch, Halt, Question};
 use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::series::routes_show_idle_timer;
 use crate::analysis::{Conclusions, MetricDef};
 
 /// A run that exceeds a limit by this factor needs no repetition.
-const CLEAR_MISS: f64 = 1.25;
+pub(super) const CLEAR_MISS: f64 = 1.25;
 
 impl<'a> Planner<'a> {
     /// Returns whether the look exceeds every limit on messages by `factor`.
     pub(super) fn look_exceeds(&self, factor: f64) -> bool {
+        self.look.is_some_and(|look| self.exceeds(look, factor))
+    }
+
+    fn exceeds(&self, sample: Sample<'_>, factor: f64) -> bool {
         let mut limits = self.question.limits.iter();
-        self.look.is_some_and(|look| {
-            look.is_storm()
-                || limits.all(|limits| look.missed(limits, factor).contains(&MetricDef::MSGS_PER_OP))
-        })
+        sample.is_storm()
+            || limits.all(|limits| sample.missed(limits, factor).contains(&MetricDef::MSGS_PER_OP))
     }
 
     /// Returns whether the look has far too many messages because of a bug that its timer cannot mend.
@@ -32,6 +35,17 @@ impl<'a> Planner<'a> {
             && self.look_exceeds(FAR_OFF)
     }
 
+    /// Returns whether the first run has so many messages that one with partitions would take minutes.
+    pub(super) fn floods(&self) -> bool {
+        let first = self.look.or(self.row_as_written().map(Sample::whole));
+        first.is_some_and(|first| self.exceeds(first, FAR_OFF))
+    }
+
+    /// Returns whether the look shows that no value waits for the node's timer, if it has one.
+    pub(super) fn looks_unbatched(&self) -> bool {
+        !self.has_timeouts() || self.look.is_some_and(|look| routes_show_idle_timer(&[look.record]))
+    }
+
     /// Returns a short run of the node as it is written, or its first row where that costs little more.
     pub(super) fn look(&self) -> Result<Option<Sample<'a>>, Halt> {
         let Question { spec, limits, .. } = self.question;
@@ -39,7 +53,9 @@ impl<'a> Planner<'a> {
         let short = ShortRun::Look.of(&whole, spec.seed);
         let search = Search::new(self.sweep, Design::OWN, spec.clone(), limits[0])?;
         let look = search.short_sample(&short).or(self.row_as_written().map(Sample::whole));
-        if look.is_some() || !self.sweep.searched.is_empty() {
+        // The first check then brings the row along.
+        let has_proposal = self.has_timeouts() && search.proposed_ms.is_some();
+        if look.is_some() || has_proposal || !self.sweep.searched.is_empty() {
             return Ok(look);
         }
         // Maelstrom takes as long to start and to recover as a short run saves.

@@ -15,10 +15,12 @@
 //! | `steps` | the order of the steps, and which a node needs |
 //! | `look` | what the first run of the node as it is written makes needless |
 //! | `listed` | the rows of `sweep.csv` |
-//! | `partitions` | the run with partitions |
+//! | `partitions` | the two runs with partitions |
+//! | `proposal` | where a search under Maelstrom starts, in place of its probes |
 //! | `search` | the probes and the checks along one line |
 //! | `check` | whether fresh runs confirm a value |
 //! | `line` | which timeout the runs so far point to |
+//! | `loss` | whether a shorter timeout may end a loss |
 //! | `short_runs` | how long a look and a probe last |
 //! | `forecast` | the runs with a batcher and on `tree4` |
 //! | `outlook` | what is expected after the next wave |
@@ -28,8 +30,10 @@ mod forecast;
 mod line;
 mod listed;
 mod look;
+mod loss;
 mod outlook;
 mod partitions;
+mod proposal;
 mod search;
 mod short_runs;
 mod steps;
@@ -46,12 +50,14 @@ use serde::{Deserialize, Serialize};
 pub use self::forecast::TIMER;
 pub(crate) use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
 pub use self::outlook::Missing;
+pub use self::proposal::Proposal;
 pub(crate) use self::search::has_lost;
 use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
 use super::conclusions::is_tried_with_partitions;
 use super::runs::Design;
+
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
@@ -250,6 +256,7 @@ impl Question {
             batched,
             ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,
+
             spec,
         })
     }

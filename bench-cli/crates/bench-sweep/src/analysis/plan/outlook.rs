@@ -6,6 +6,7 @@ use super::steps::Planner;
 use super::{Agenda, Batch, Question, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
+use crate::analysis::runs::Cuts;
 use crate::analysis::runs::{Design, Purpose, RunCount, Searcher};
 use crate::compat::has_ended_by_its_own_rules;
 use crate::spec::Limits;
@@ -106,10 +107,11 @@ impl Planner<'_> {
         let will_search = (*can_search && self.has_timeouts() && freedom.of_timeouts
             || may_batch && self.chooses_batcher_timeouts())
             && !limits.is_empty();
-        if will_search && !self.is_answered && !is_checking && wave.batches[0].purpose != Purpose::Partitions
-        {
-            // The last run is the one with partitions, or stands for the probes.
-            steps.push((Missing::Search, limits.len() * (FRESH_RUNS as usize + 1)));
+        let follows_check = wave.batches[0].purpose == Purpose::Partitions
+            && self.sweep.attempts().iter().any(|attempt| attempt.purpose == Purpose::Check);
+        if will_search && !self.is_answered && !is_checking && !follows_check {
+            // The last runs are those with partitions, or stand for the probes.
+            steps.push((Missing::Search, limits.len() * (FRESH_RUNS as usize + Cuts::ALL.len())));
         }
         let (listed, left) = self.listed_step();
         let left = left.saturating_sub(runs_in_wave(|batch| {

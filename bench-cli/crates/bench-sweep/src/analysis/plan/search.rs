@@ -8,6 +8,9 @@ use bench_test::options::engine::EngineKind;
 
 use super::check::{FRESH_RUNS, MAX_CHECKS, Room, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
+use super::look::CLEAR_MISS;
+use super::loss::loses_at_any_timeout;
+use super::proposal;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::wave::at_timeouts;
 use super::{Batch, Halt, Revision, Wave};
@@ -37,6 +40,8 @@ pub(super) struct Search<'a> {
     pub written_ms: Option<u64>,
     /// The answer of the version before. It stays unless another is clearly better, so that equal code gets equal figures.
     pub earlier_ms: Option<u64>,
+    /// Where simulated time has ended. If that is confirmed, the search is over.
+    pub proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,
 }
@@ -57,7 +62,18 @@ impl<'a> Search<'a> {
         limits: Limits,
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
-        Ok(Search { sweep, design, spec, run, limits, written_ms: None, earlier_ms: None, range_ms: None })
+        let proposed_ms = proposal::first_timeout_ms(sweep, design, limits);
+        Ok(Search {
+            sweep,
+            design,
+            spec,
+            run,
+            limits,
+            written_ms: None,
+            earlier_ms: None,
+            proposed_ms,
+            range_ms: None,
+        })
     }
 
     fn has(&self, run: &RunSpec) -> bool {
@@ -102,6 +118,9 @@ impl<'a> Search<'a> {
         const NARROW: f64 = 1.1;
         let mut next = (center_ms, WIDE);
         for _ in 0..MAX_PROBE_WAVES {
+            if loses_at_any_timeout(&self.samples(&[Purpose::Probe])) {
+                break;
+            }
             let (center, spread) = next;
             let longest =
                 self.limits.timeout_bound_ms().map_or(f64::INFINITY, |bound| center.max(bound as f64));
@@ -226,8 +245,15 @@ impl<'a> Search<'a> {
         });
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS && checks.len() < MAX_CHECKS;
+        let may_go_on =
+            failed_checks.len() < MAX_FAILED_CHECKS && checks.len() < MAX_CHECKS && !self.is_starving();
         let next = match (best, last_chance(&checks, &line)) {
+            _ if checks.is_empty()
+                && self.proposed_ms.is_some_and(|ms| !line.failed_ms.contains(&(ms as f64))) =>
+            {
+                self.proposed_ms
+            }
+            (Some(_), _) if best == self.proposed_ms => None,
             (None, Some(cautious_ms)) => Some(cautious_ms),
             _ => self.next_to_check(aim, &line, &known, best),
         };
@@ -237,6 +263,20 @@ impl<'a> Search<'a> {
             }
             _ => Ok(Found { is_confirmed: best.is_some(), aim, line }),
         }
+    }
+
+    /// Returns whether several checks behind a batcher were far slower than the runs that led to them. Requests then queue
+    /// in the node while its replies wait, which no line predicts.
+    pub(super) fn is_starving(&self) -> bool {
+        let is_far_too_slow = |record: &RunRecord| {
+            record.has_failed()
+                || Sample::whole(record)
+                    .missed(&self.limits, CLEAR_MISS)
+                    .iter()
+                    .any(|metric| metric.is_latency())
+        };
+        let starved = self.checks().into_iter().filter(|check| check.runs.iter().any(is_far_too_slow));
+        self.design.batcher && starved.count() >= MAX_FAILED_CHECKS
     }
 
     /// Returns the line through `known`, without the timeouts that are unsafe for other reasons than their figures.
@@ -257,6 +297,9 @@ impl<'a> Search<'a> {
                 line.ceiling_ms = line.ceiling_ms.min(((written.max(1) * ms) as f64).sqrt());
             }
         }
+        // A node that gives up after some ticks gives up sooner at a shorter timeout.
+        let broken = self.broken_by_patch().into_iter().filter(|ms| Some(*ms) < self.written_ms);
+        line.floor_ms = broken.max().unwrap_or(0) as f64;
         // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
         if known.iter().any(|sample| sample.record.causes().of(Habit::ClientWaits).is_some())
             && let Some(longest) = self.spec.runs()?.iter().filter_map(RunSpec::batch_timeout_ms).max()
@@ -425,7 +468,8 @@ impl<'a> Search<'a> {
 fn last_chance(rejected: &[&Check], line: &Line) -> Option<u64> {
     let shortest = rejected.iter().map(|check| check.timeout_ms()).min()?;
     let half = rounded(shortest as f64 / 2.0);
-    (rejected.len() + 1 == MAX_CHECKS && line.load_at(half) < 1.0).then_some(half)
+    (rejected.len() + 1 == MAX_CHECKS && line.load_at(half) < 1.0 && half as f64 > line.floor_ms)
+        .then_some(half)
 }
 
 /// Returns whether neither messages nor latency depend on the timeout, as for a node that does not read it.

@@ -48,6 +48,14 @@ impl<'a> Planner<'a> {
         if self.begins_with_answer() {
             self.look_and_search()?;
         } else {
+            if !self.has_timeouts()
+                && spec.has_source()
+                && self.question.is_one_line()
+                && self.question.is_listed
+            {
+                self.first_row()?;
+                self.partitions_as_written()?;
+            }
             self.listed()?;
             self.as_written()?;
             self.search_after_grid(Design::OWN, spec)?;
@@ -58,6 +66,9 @@ impl<'a> Planner<'a> {
         }
         self.repeat_while_too_close()?;
         self.partitions(Design::OWN, spec)?;
+        if self.abridged == Some(Abridged::NoBatchTimeout) {
+            self.partitions_as_written()?;
+        }
         self.forecast_batcher()?;
         self.first_row()?;
         self.is_answered = true;
@@ -135,6 +146,9 @@ impl<'a> Planner<'a> {
         if self.abridged.is_some() {
             return Ok(());
         }
+        if self.looks_unbatched() && start.is_some_and(|start| start.record.is_ok()) {
+            self.partitions_as_written()?;
+        }
         if !self.has_timeouts() {
             return self.measure_without_timeout();
         }
@@ -158,6 +172,7 @@ impl<'a> Planner<'a> {
         let limits = self.question.limits[self.question.limits.len() - 1];
         let long_ms = limits.timeout_bound_ms().unwrap_or(0) / 2;
         if self.is_storm_as_written()
+            && self.look.is_some()
             && !self.has_hopeless_bug()
             && self.written_ms().is_some_and(|ms| ms < long_ms)
         {
@@ -186,8 +201,10 @@ impl<'a> Planner<'a> {
             Some(ms) => ms as f64,
             None => first_guess(look, &search.limits),
         };
+        let needs_probes = search.proposed_ms.is_none();
         let Some(runs) = self.sweep.of_design(search.design) else {
-            return search.confirm(search.probe(Vec::new(), center_ms)?).map(Some);
+            let known = if needs_probes { search.probe(Vec::new(), center_ms)? } else { Vec::new() };
+            return search.confirm(known).map(Some);
         };
         if self.has_ended(search, runs) {
             return Ok(None);
@@ -199,12 +216,12 @@ impl<'a> Planner<'a> {
             search.samples(&[Purpose::Probe, Purpose::Search, Purpose::AsWritten, Purpose::Confirm]);
         if has_grid {
             known.extend(search.samples(&[Purpose::Grid]));
-        } else if search.checks().is_empty() {
+        } else if search.checks().is_empty() && needs_probes {
             known = search.probe(Vec::from_iter(look), center_ms)?;
         } else {
             known.extend(look.filter(|look| look.length.is_none()));
         }
-        if !has_grid && !known.iter().any(Sample::spoils_forecast) {
+        if !has_grid && needs_probes && !known.iter().any(Sample::spoils_forecast) {
             known.retain(|sample| {
                 sample.length.is_some() || sample.record.batch_timeout_ms() == search.written_ms
             });

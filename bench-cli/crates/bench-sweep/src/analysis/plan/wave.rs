@@ -28,8 +28,10 @@ pub struct Batch {
     pub runs: Vec<RunSpec>,
     /// The number of messages at which a short run ends.
     pub max_messages: Option<u64>,
-    /// For a check: the limits whose first miss makes its other runs, and the one with partitions, pointless.
+    /// For a check: the limits whose first miss makes its other runs, and those with partitions, pointless.
     pub ends_at_miss: Option<Limits>,
+    /// Whether its runs are rows that were only made for the answer.
+    pub is_for_answer: bool,
 }
 
 impl Wave {
@@ -53,11 +55,16 @@ impl Batch {
             runs,
             max_messages: None,
             ends_at_miss: None,
+            is_for_answer: false,
         }
     }
 
     pub fn is_short(&self) -> bool {
         self.purpose == Purpose::Probe
+    }
+
+    pub fn has_long_cut(&self) -> bool {
+        self.folder.ends_with(Design::LONG_CUT_FOLDER)
     }
 
     /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.

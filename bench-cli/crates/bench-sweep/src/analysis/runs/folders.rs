@@ -6,10 +6,17 @@ use super::{Design, Purpose};
 
 impl Design {
     pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
+    pub const SIMULATED_FOLDER: &str = "answer/simulated";
     pub(crate) const TREE_FOLDER: &str = "answer/tree4";
     pub(crate) const PROBES_FOLDER: &str = "answer/probes";
     pub(crate) const SEARCH_FOLDER: &str = "answer/search";
     pub(crate) const PARTITIONS_FOLDER: &str = "answer/partitions";
+
+    /// The short cuts of a sweep under Maelstrom. Earlier releases have stored Maelstrom's own in `partitions`.
+    pub(crate) const SHORT_CUTS_FOLDER: &str = "answer/short-cuts";
+    pub(crate) const LONG_CUT_FOLDER: &str = "answer/long-cut";
+    pub(crate) const FOLDERS_WITH_PARTITIONS: [&str; 3] =
+        [Design::PARTITIONS_FOLDER, Design::SHORT_CUTS_FOLDER, Design::LONG_CUT_FOLDER];
 
     /// Returns the folder that has the design's `answer`, from the sweep's folder.
     pub(crate) fn folder(self) -> &'static Path {

@@ -2,6 +2,7 @@
 //! [`conclude`](super::conclude).
 
 mod attempt;
+mod cuts;
 mod failure;
 mod folders;
 mod partitions;
@@ -15,6 +16,7 @@ use bench_test::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
 pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
+pub use self::cuts::Cuts;
 pub use self::failure::{Failure, FailureKind};
 use super::Goal;
 use super::conclusions::routes;
@@ -104,6 +106,7 @@ pub struct Gaps {
     pub unknown_attempts: usize,
     /// Whether runs may have followed the grid, of which a folder of an older release has kept nothing.
     pub may_lack_answer: bool,
+
     /// Present if the grid is unfinished.
     pub grid: Option<RunCount>,
     /// Why the sweep has ended without some of its listed runs, if it has.
@@ -123,6 +126,8 @@ pub struct SweepRuns {
     pub design: Design,
     /// The sweeps of other designs. Each is judged like this one.
     pub forecasts: Vec<SweepRuns>,
+    /// The sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
+    pub simulated: Option<Box<SweepRuns>>,
     pub spec: Option<SweepSpec>,
     /// The sweep's folder, as seen from the directory in which its node is.
     pub folder: PathBuf,
@@ -204,6 +209,11 @@ impl SweepRuns {
         self.forecasts.iter().find_map(|forecast| forecast.of_design(design))
     }
 
+    /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
+    pub fn or_simulated(&self) -> &SweepRuns {
+        self.simulated.as_deref().filter(|_| self.grid.is_empty()).unwrap_or(self)
+    }
+
     /// Changes the confirmations of one design.
     pub fn revise(&mut self, revision: &Revision) {
         if self.design != revision.design {
@@ -234,7 +244,8 @@ impl SweepRuns {
 
     pub(crate) fn set_changed_files(&mut self, files: &[String]) {
         self.changed_files = files.to_vec();
-        self.forecasts.iter_mut().for_each(|forecast| forecast.set_changed_files(files));
+        let parts = self.forecasts.iter_mut().chain(self.simulated.as_deref_mut());
+        parts.for_each(|part| part.set_changed_files(files));
     }
 
     /// Tells from the routes of the runs whether values wait for the varied timer. Returns `None` if there are none.
@@ -333,12 +344,13 @@ impl SweepRuns {
     /// Returns the `test` command that repeats the run of `record`, and fails if that has failed.
     pub fn test_command(&self, record: &RunRecord) -> Option<String> {
         let passes_maelstrom = record.metrics().is_some_and(|metrics| metrics.validity == Validity::Valid);
-        let repetition =
-            Repetition { seed: record.run.seed, is_strict: passes_maelstrom && record.has_failed() };
-        SweepSpec::like(self.spec.as_ref(), &[&record.run])?.repeating_test_command(
+        let plan = if self.has_long_cut(record) { Some(self.plan_of(record)?) } else { None };
+        let is_strict = passes_maelstrom && record.has_failed() && plan.is_none();
+        let spec = SweepSpec::like(self.spec.as_ref(), &[&record.run])?;
+        SweepSpec { engine: record.run.engine, ..spec }.repeating_test_command(
             PROGRAM,
             &Limits::default(),
-            repetition,
+            Repetition { seed: record.run.seed, is_strict, plan },
         )
     }
 

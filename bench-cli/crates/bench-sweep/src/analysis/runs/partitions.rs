@@ -1,9 +1,13 @@
 //! The runs with partitions, and whether a failure in one is the fault of the node or of a patch.
 
+use std::path::PathBuf;
+
 use bench_test::causes::Habit;
+use bench_test::runner::PLAN_FILE;
 
 use super::{Attempt, Purpose, SweepRuns};
-use crate::analysis::conclusions::with_partitions;
+use super::{Cuts, Design};
+
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
@@ -20,6 +24,22 @@ impl SweepRuns {
 
     pub(crate) fn has_run_with_partitions(&self) -> bool {
         self.attempts_with_partitions().next().is_some()
+    }
+
+    /// Returns whether any configuration has been tried with `cuts`.
+    pub fn has_tried(&self, cuts: Cuts) -> bool {
+        self.attempts_with_partitions().any(|attempt| Cuts::of(&attempt.record.run) == cuts)
+    }
+
+    pub(super) fn has_long_cut(&self, record: &RunRecord) -> bool {
+        Cuts::of(&record.run) == Cuts::Long
+            && self.attempts_with_partitions().any(|attempt| attempt.record.run == record.run)
+    }
+
+    /// Returns the plan that a long cut has followed, from the node's directory. `--keep none` keeps none.
+    pub(super) fn plan_of(&self, record: &RunRecord) -> Option<PathBuf> {
+        let (_, log) = record.measured.log.rsplit_once(Design::LONG_CUT_FOLDER)?;
+        Some(self.folder.join(format!("{}{log}", Design::LONG_CUT_FOLDER)).with_file_name(PLAN_FILE))
     }
 
     /// Finds an attempt whose timeout is longer than a partition, so that its batches may have missed them all.
@@ -41,7 +61,8 @@ impl SweepRuns {
             .map(|made| made.repetition)
             .max()?;
         let clients_wait = self.grid().iter().any(|row| row.causes().of(Habit::ClientWaits).is_some());
-        (record.is_ok() && clients_wait && last < FRESH_RUNS).then_some(last + 1)
+        let has_chance = Cuts::of(run) == Cuts::Short;
+        (record.is_ok() && clients_wait && has_chance && last < FRESH_RUNS).then_some(last + 1)
     }
 
     /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
@@ -60,23 +81,24 @@ impl SweepRuns {
     /// Finds such a failure for the design that `run` measures without faults. One of the source as it is written comes first.
     pub(crate) fn failure_of_design(&self, run: &RunSpec) -> Option<&RunRecord> {
         let failed = self.failed_with_partitions().map(|attempt| attempt.record);
-        let of_design =
-            failed.filter(|failed| with_partitions(run).is_some_and(|run| failed.run.is_on_line_of(&run)));
+        let of_design = failed.filter(|failed| Cuts::tries_line(&failed.run, run));
         of_design.min_by_key(|failed| !self.is_as_written(&failed.run))
     }
 
     /// Lists the failures with partitions on the line of `run` that the source, as it is written, does not have.
     pub fn failures_of_patches(&self, run: &RunSpec) -> Vec<&RunRecord> {
         let failed = self.failed_attempts_with_partitions().map(|attempt| attempt.record);
-        let on_line =
-            failed.filter(|failed| with_partitions(run).is_some_and(|run| failed.run.is_on_line_of(&run)));
+        let on_line = failed.filter(|failed| Cuts::tries_line(&failed.run, run));
         on_line.filter(|failed| self.is_correct_as_written(&failed.run)).collect()
     }
 
-    /// Returns whether the source as it is written was correct with the settings of `run`, which has partitions.
+    /// Returns whether the source as it is written has survived the partitions of `run`. Without a seed, it met others.
     fn is_correct_as_written(&self, run: &RunSpec) -> bool {
         let mut runs = self.attempts_with_partitions().map(|attempt| &attempt.record.run);
-        let written = runs.find(|other| other.settings == run.settings && self.is_as_written(other));
-        written.and_then(|written| self.partitioned(written)).is_some_and(RunRecord::is_ok)
+        let written = runs.find(|other| {
+            other.settings == run.settings && other.seed.is_some() && self.is_as_written(other)
+        });
+        run.seed.is_some()
+            && written.and_then(|written| self.partitioned(written)).is_some_and(RunRecord::is_ok)
     }
 }

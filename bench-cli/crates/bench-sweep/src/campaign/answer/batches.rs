@@ -28,13 +28,26 @@ pub(super) fn execute_first(
         Batch::new(Design::OWN, Purpose::Grid, spec.clone(), runs_to_repeat(attempts.grid(), retries_failed)),
     );
     if options.existing != Existing::Replace {
-        for subfolder in subfolders_with_runs(&options.directory, Path::new(super::manifest::FOLDER)) {
+        let subfolders = subfolders_with_runs(&options.directory, Path::new(super::manifest::FOLDER));
+        for subfolder in subfolders.into_iter().filter(|folder| !folder.starts_with(Design::SIMULATED_FOLDER))
+        {
             if let Some(batch) = repetitions_in(&options.directory, subfolder, retries_failed)? {
                 add(&mut wave, batch);
             }
         }
     }
     execute_with_grid(&wave, spec, options, options.preflight, observer)
+}
+
+/// Makes the folder that of a sweep of `spec`, without any run. One that is to be replaced gets the preflight checks first.
+pub(super) fn open(
+    spec: &SweepSpec,
+    options: &Options,
+    observer: &mut dyn Observer,
+) -> anyhow::Result<Ended> {
+    let without_runs = Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new());
+    let checks = options.preflight && options.existing == Existing::Replace;
+    execute_on_one_engine(&[without_runs], spec, options, checks, observer)
 }
 
 /// Executes a later wave. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.
@@ -56,7 +69,28 @@ fn execute_with_grid(
     checks: bool,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    let mut parts = parts(wave, options)?;
+    let (own, others): (Vec<Batch>, Vec<Batch>) =
+        wave.batches.iter().cloned().partition(|batch| batch.spec.engine == spec.engine);
+    // The runs with partitions come first, since they take seconds where Maelstrom takes minutes.
+    if !others.is_empty() {
+        let without_runs = Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new());
+        let ended =
+            execute_on_one_engine(&[vec![without_runs], others].concat(), spec, options, false, observer)?;
+        if ended.sweep.stopped || !checks && own.iter().all(|batch| batch.runs.is_empty()) {
+            return Ok(ended);
+        }
+    }
+    execute_on_one_engine(&own, spec, options, checks, observer)
+}
+
+fn execute_on_one_engine(
+    batches: &[Batch],
+    spec: &SweepSpec,
+    options: &Options,
+    checks: bool,
+    observer: &mut dyn Observer,
+) -> anyhow::Result<Ended> {
+    let mut parts = parts(batches, options)?;
     parts.sort_few_by_key(|part| part.options.directory != options.directory);
     parts[0].spec.clone_from(spec);
     Ok(parts::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
@@ -68,7 +102,8 @@ pub(crate) fn execute_batches(
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    Ok(parts::execute(parts(wave, options)?, &options.directory, options.preflight, observer)?.swap_remove(0))
+    Ok(parts::execute(parts(&wave.batches, options)?, &options.directory, options.preflight, observer)?
+        .swap_remove(0))
 }
 
 /// Adds `batch`, or its runs to the batch that has the same folder.
@@ -79,8 +114,8 @@ fn add(wave: &mut Wave, batch: Batch) {
     }
 }
 
-fn parts(wave: &Wave, options: &Options) -> anyhow::Result<Vec<Part>> {
-    wave.batches.iter().map(|batch| part(batch, options)).collect()
+fn parts(batches: &[Batch], options: &Options) -> anyhow::Result<Vec<Part>> {
+    batches.iter().map(|batch| part(batch, options)).collect()
 }
 
 fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
@@ -114,12 +149,14 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
         runs: if is_whole { Runs::Among(runs) } else { Runs::Chosen(runs) },
         options,
         max_messages: batch.max_messages,
+        has_long_cut: batch.has_long_cut(),
         ends_at_miss: batch.ends_at_miss,
-        keeps_node_logs: !batch.folder.starts_with(super::manifest::FOLDER)
+        keeps_node_logs: !(batch.is_for_answer || batch.folder.starts_with(super::manifest::FOLDER))
             || of_sweep.kept_node.keeps_all_logs,
         needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
         remark: match batch.purpose {
             Purpose::Probe => ", short".to_owned(),
+            _ if batch.has_long_cut() => ", with a long cut".to_owned(),
             Purpose::Partitions => ", with partitions".to_owned(),
             _ if batch.design.tree4 => ", on tree4".to_owned(),
             _ => String::new(),

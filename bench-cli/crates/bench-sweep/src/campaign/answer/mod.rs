@@ -6,6 +6,8 @@ pub(crate) mod batches;
 pub(crate) mod manifest;
 mod patches;
 pub(crate) mod removal;
+
+pub mod simulation;
 mod stored;
 
 use std::path::Path;
@@ -20,6 +22,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Agenda, Freedom, Question, plan};
 use crate::analysis::runs::Searcher;
 use crate::spec::{Limits, SweepSpec};
+use crate::supervise::stop::Stop;
 
 const PATCHES: &str = "answer/patches";
 
@@ -223,7 +226,10 @@ pub fn adopt(
         observer.on(Event::Noted(&wave.note))?;
         batches::execute_batches(&wave, options, observer)?;
     }
-    ledger::write(&options.directory, &read(&searches.searched, options))
+    let mut attempts = read(&searches.searched, options);
+    let is_unfinished = options.stop.current() != Stop::No && plan(&question, &attempts)?.wave.is_some();
+    attempts.gaps.search = is_unfinished.then_some(Searcher::Tune);
+    ledger::write(&options.directory, &attempts)
 }
 
 /// Stores a patch for each configuration of the node itself that has run.
@@ -237,5 +243,10 @@ pub fn store_patches(attempts: &SweepRuns, options: &Options) -> anyhow::Result<
     };
     let base = relative(&source.patch_base()?, &directory.canonicalize()?);
     Manifest::update(directory, |manifest| manifest.source = Some(base))?;
-    patches::write_patches(directory, source, attempts.grid().iter().chain(attempts.further()))
+    let sweeps = [attempts].into_iter().chain(attempts.simulated.as_deref());
+    patches::write_patches(
+        directory,
+        source,
+        sweeps.flat_map(|sweep| sweep.grid().iter().chain(sweep.further())),
+    )
 }

@@ -10,8 +10,14 @@ use super::manifest::{FILE, FOLDER};
 use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{self, files_in};
 
-const PARTS: [&str; 4] =
-    [Design::PROBES_FOLDER, Design::SEARCH_FOLDER, Design::PARTITIONS_FOLDER, Design::TREE_FOLDER];
+const PARTS: [&str; 6] = [
+    Design::PROBES_FOLDER,
+    Design::SEARCH_FOLDER,
+    Design::PARTITIONS_FOLDER,
+    Design::SHORT_CUTS_FOLDER,
+    Design::LONG_CUT_FOLDER,
+    Design::TREE_FOLDER,
+];
 
 /// Lists the files in the answer of `sweep` that no sweep wrote.
 pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
@@ -20,7 +26,7 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
     }
     let mut foreign = Vec::new();
     for entry in files_in(&sweep.join(FOLDER)) {
-        if entry == sweep.join(Design::BATCHER_FOLDER) {
+        if [Design::BATCHER_FOLDER, Design::SIMULATED_FOLDER].iter().any(|part| entry == sweep.join(part)) {
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| *file != entry.join(FOLDER));
             foreign.extend(others);

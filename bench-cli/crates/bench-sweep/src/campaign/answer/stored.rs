@@ -6,9 +6,10 @@
 //! | `answer/probes` | short runs |
 //! | `answer/search` | the source as written, and the search |
 //! | `answer/search/check-N`, or `check-N` of `tune` | check |
-//! | `answer/partitions` | partitions |
+//! | `answer/partitions`, `answer/short-cuts`, `answer/long-cut` | partitions |
 //! | `answer/batcher`, which may have an `answer` of its own | the forecast with a batcher |
 //! | `answer/tree4` | the forecast for that topology |
+//! | `answer/simulated` | a whole sweep in simulated time, if this one is Maelstrom's |
 //! | `confirm` | the runs of that command |
 //!
 //! Each has a `sweep.csv` with the last attempts, and may have an `attempts.csv` with earlier ones. The
@@ -106,6 +107,7 @@ impl Reader<'_> {
         reader.add_confirm();
         reader.add_forecast(Design::BATCHER_FOLDER, Design::BATCHER);
         reader.add_forecast(Design::TREE_FOLDER, design.on_tree());
+        reader.add_simulated();
         reader.add_ledger();
         if let Some(spec) = spec {
             let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
@@ -156,9 +158,19 @@ impl Reader<'_> {
     }
 
     fn add_partitions(&mut self) {
-        let records = self.records_in(Path::new(Design::PARTITIONS_FOLDER));
-        self.add_replaced(Path::new(Design::PARTITIONS_FOLDER), &records, Purpose::Partitions);
-        self.runs.add(Purpose::Partitions, records);
+        for subfolder in Design::FOLDERS_WITH_PARTITIONS.map(Path::new) {
+            let records = self.records_in(subfolder);
+            self.add_replaced(subfolder, &records, Purpose::Partitions);
+            self.runs.add(Purpose::Partitions, records);
+        }
+    }
+
+    /// No verdict rests on these runs, so a damaged folder is only left out.
+    fn add_simulated(&mut self) {
+        let directory = self.directory.join(Design::SIMULATED_FOLDER);
+        if directory.exists() {
+            self.runs.simulated = SweepRuns::read_so_far(&directory).ok().map(Box::new);
+        }
     }
 
     fn add_forecast(&mut self, subfolder: &str, design: Design) {

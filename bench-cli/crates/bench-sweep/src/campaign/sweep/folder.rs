@@ -20,6 +20,7 @@ use super::versions::VERSION_FILE;
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::Check;
+use crate::analysis::runs::Design;
 use crate::campaign::answer;
 use crate::spec::names::first_names;
 
@@ -314,21 +315,29 @@ pub(crate) fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
 fn without_rows(folder: &Path) -> anyhow::Error {
     let name = shell::path(folder);
     let runs = SweepRuns::read_so_far(folder).unwrap_or_default().with_changed_files(folder);
-    if runs.gaps.abridged == Some(Abridged::Storm) {
-        let at_least = runs.storm().and_then(RunRecord::min_msgs_per_op);
+    if runs.or_simulated().gaps.abridged == Some(Abridged::Storm) {
+        let at_least = runs.or_simulated().storm().and_then(RunRecord::min_msgs_per_op);
         let figure =
             at_least.map(|at_least| format!(": at least {} msgs/op", at_least.floor())).unwrap_or_default();
         return anyhow::anyhow!("{name} has no whole run, since its node sent far too many messages{figure}");
     }
+    let simulated = runs.simulated.as_ref().filter(|simulated| !simulated.grid().is_empty());
+    let simulated = simulated.map(|_| {
+        format!(
+            "\nFor its runs in simulated time: bench-cli plot {} -o simulated.svg",
+            shell::path(&folder.join(Design::SIMULATED_FOLDER))
+        )
+    });
+    let simulated = simulated.unwrap_or_default();
     if !runs.changed_files.is_empty() {
         let files = first_names(&runs.changed_files, 3);
         return anyhow::anyhow!(
-            "{name} is unfinished, and has no full run; its node has changed since ({files})"
+            "{name} is unfinished, and has no full run; its node has changed since ({files}){simulated}"
         );
     }
     let flag = if runs.freedom.is_some_and(|freedom| freedom.skips_rest) { " --answer-only" } else { "" };
     anyhow::anyhow!(
-        "{name} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {name} --out {name}{flag}"
+        "{name} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {name} --out {name}{flag}{simulated}"
     )
 }
 

@@ -200,7 +200,7 @@ fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
         let path = subfolder.join(&*name);
         let is_part =
             !is_top || [manifest::FOLDER, CONFIRM_FOLDER].contains(&&*name) || name.starts_with("check-");
-        if entry.is_dir() && is_part && name != RUNS_FOLDER {
+        if entry.is_dir() && is_part && name != RUNS_FOLDER && path != Path::new(Design::SIMULATED_FOLDER) {
             list_files(folder, &path, files);
         } else if name == ATTEMPTS_FILE
             || path.ends_with(manifest::FILE)

@@ -249,6 +249,7 @@ pub fn run_chosen(
         runs: chosen.map_or(Runs::All, Runs::Chosen),
         options: options.clone(),
         max_messages: None,
+        has_long_cut: false,
         ends_at_miss: None,
         needs_check: false,
         keeps_node_logs: true,
@@ -282,6 +283,7 @@ fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow:
             name: names.run(&run),
             directory: options.directory.join(RUNS_FOLDER).join(names.directory(&run)),
             max_messages: None,
+            has_long_cut: false,
             run,
         })
     };

@@ -19,18 +19,21 @@ use super::{checks, disk_warning, folder, list_jobs, measured_duration, resume, 
 use crate::analysis::plan::has_lost;
 use crate::campaign::answer::manifest;
 use crate::engine::Engine;
+use crate::engine::Execute;
 use crate::record::attempts::RetryReason;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
 
-/// The runs of one folder. All parts of a wave have the same engine.
+/// The runs of one folder. All parts of a wave have the same engine, but the first may have no runs and another.
 pub(crate) struct Part {
     pub spec: SweepSpec,
     pub runs: Runs,
     pub options: Options,
     /// The number of messages at which a short run ends.
     pub max_messages: Option<u64>,
+    /// Whether its runs follow [`Plan::long_cut`](bench_harness::schedule::Plan::long_cut).
+    pub has_long_cut: bool,
     /// For a check: the limits whose first miss decides it.
     pub ends_at_miss: Option<Limits>,
     /// Whether its runs no longer start once a check has missed.
@@ -103,7 +106,7 @@ pub(crate) fn execute(
 ) -> anyhow::Result<Vec<Ended>> {
     let pending: Vec<Vec<RunSpec>> = parts.iter().map(Part::pending).collect::<anyhow::Result<_>>()?;
     let first = &parts[0];
-    let engine = Arc::new(Engine::new(first.spec.engine, &first.options.programs)?);
+    let engine = Arc::new(Engine::new(parts[parts.len() - 1].spec.engine, &first.options.programs)?);
     // Use a single long-lived thread, since the OS ties child processes to the thread that spawned them.
     // Limit the blocking threads to one per parallel run, so that simulated runs find warm CPU caches.
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -159,9 +162,10 @@ async fn run(
         let work = &mut prepared[index].work;
         let listed = list_jobs(&work.spec, std::mem::take(&mut work.remaining.runs), &parts[index].options)?;
         owners.extend(std::iter::repeat_n(index, listed.len()));
-        let Part { max_messages, remark, .. } = &parts[index];
+        let Part { max_messages, has_long_cut, remark, .. } = &parts[index];
         jobs.extend(listed.into_iter().map(|job| Job {
             max_messages: *max_messages,
+            has_long_cut: *has_long_cut,
             name: job.name + remark,
             ..job
         }));
@@ -200,7 +204,7 @@ async fn run(
         events.recorders.into_iter().map(|recorder| (recorder.records, recorder.futility)).collect();
     prepared.iter_mut().try_for_each(|part| part.csv.sync())?;
     let pacing = pacing?;
-    if spec.backend().clock() == ClockKind::Real {
+    if spec.backend().clock() == ClockKind::Real && spec.engine == Execute::kind(&**engine) {
         options.measured_jobs.set(pacing);
     }
     let stopped = options.stop.current() != Stop::No;

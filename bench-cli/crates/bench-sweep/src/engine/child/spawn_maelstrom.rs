@@ -18,6 +18,7 @@ use bench_test::options::shell;
 use bench_test::options::start_date::variables_of;
 use bench_test::process::orphans;
 use bench_test::program::PATH_WITHOUT_PYENV;
+use bench_test::runner::PLAN_FILE;
 use bench_test::runner::budget::Tally;
 use bench_test::store::maelstrom_log;
 use tokio::process::Command;
@@ -45,7 +46,7 @@ impl Engine {
         command
             // Ask pyenv once, and not in each run.
             .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
-            .args(self.arguments(&request.run, &request.node))
+            .args(self.arguments(&request.run, &request.node, request.directory.join(PLAN_FILE).exists()))
             .envs(variables(&request.run, &request.node, &request.directory))
             .envs(orphans::mark(&request.directory))
             .current_dir(&request.directory)
@@ -55,13 +56,16 @@ impl Engine {
         Ok(command)
     }
 
-    fn arguments(&self, run: &RunSpec, node: &NodeCommand) -> Vec<OsString> {
+    fn arguments(&self, run: &RunSpec, node: &NodeCommand, has_plan: bool) -> Vec<OsString> {
         let mut arguments = self.leading_args.clone();
         arguments.extend(test_arguments(&run.settings));
         arguments.extend(run.seed.iter().flat_map(|seed| ["--seed".into(), seed.to_string().into()]));
         if let Backend::Runner(clock) = self.backend(run) {
             // Skip the plots, since drawing them would take CPU time from concurrent runs.
             arguments.push("--no-plots".into());
+            if has_plan {
+                arguments.extend(["--replay", PLAN_FILE].map(OsString::from));
+            }
             if clock == ClockKind::Real {
                 arguments.push("--real-time".into());
             }
@@ -80,7 +84,7 @@ impl Engine {
             return None;
         }
         let program = self.program.display().to_string();
-        let arguments = self.arguments(run, node);
+        let arguments = self.arguments(run, node, false);
         let words = arguments.iter().map(|word| word.to_string_lossy().into_owned());
         let words: Vec<String> = std::iter::once(program).chain(words).collect();
         // The run's directory does not exist yet, so use a temporary one.

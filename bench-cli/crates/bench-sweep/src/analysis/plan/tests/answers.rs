@@ -5,6 +5,7 @@ use bench_test::runner::budget::Tally;
 use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use super::rows::{Measure, Sweep};
 use crate::analysis::plan::wave::at_timeouts;
+use crate::analysis::runs::Cuts;
 use crate::record::Distribution;
 use crate::spec::RunSpec;
 
@@ -31,7 +32,10 @@ fn assert_answers_pass(seeds: u64, skips_rest: bool) {
             fresh.seed += 500;
             let fresh = fresh.runs().unwrap().into_iter().map(|run| in_groups(run, noise, fast));
             passed += fresh.filter(|run| LIMITS.are_met_by(run)).count();
-            runs.push((sweep.run_count() - sweep.attempts.grid().len()) as f64);
+            let attempts = sweep.attempts.attempts();
+            let long_cuts =
+                attempts.iter().filter(|attempt| Cuts::of(&attempt.record.run) == Cuts::Long).count();
+            runs.push((sweep.run_count() - sweep.attempts.grid().len() - long_cuts) as f64);
             regret.push((go_node(timeout as f64).0 / best - 1.0) * 100.0);
         }
         let rate = passed as f64 / f64::from(FRESH) / seeds as f64;

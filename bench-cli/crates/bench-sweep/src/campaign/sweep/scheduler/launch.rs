@@ -4,7 +4,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::Context as _;
+use bench_harness::schedule::Plan;
 use bench_harness::settings::NodeCommand;
+use bench_harness::settings::node_names;
+use bench_test::runner::PLAN_FILE;
 use bench_test::runner::{budget, hold};
 
 use super::{Job, Schedule};
@@ -42,6 +45,12 @@ pub(super) fn prepare(
     if let (Some(messages), Backend::Runner(_)) = (job.max_messages, run.backend()) {
         let file = directory.join(budget::FILE);
         fs::write(&file, messages.to_string()).with_context(|| format!("cannot write {}", file.display()))?;
+    }
+    if job.has_long_cut {
+        let file = directory.join(PLAN_FILE);
+        let plan = Plan::long_cut(&run.settings, run.seed.unwrap_or_default());
+        fs::write(&file, plan.to_text(&node_names(run.settings.node_count)))
+            .with_context(|| format!("cannot write {}", file.display()))?;
     }
     Ok(RunRequest {
         run: run.clone(),

@@ -160,6 +160,7 @@ fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
     };
     let job = |(index, run): (usize, RunSpec)| Job {
         max_messages: None,
+        has_long_cut: false,
         node: NodeCommand { bin: "/bin/node".into(), args: Vec::new(), env: Vec::new() },
         name: index.to_string(),
         directory: folder.join(index.to_string()),

@@ -1,0 +1,59 @@
+//! The two runs with partitions that stand for challenge 3c, on which 3d and 3e build.
+
+use std::time::Duration;
+
+use bench_harness::settings::{Faults, Nemesis, WorkloadKind};
+
+use crate::spec::RunSpec;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cuts {
+    /// Random partitions, which heal while values flow.
+    Short,
+    /// A node is cut off from the first operation through the last.
+    Long,
+}
+
+impl Cuts {
+    pub const ALL: [Cuts; 2] = [Cuts::Short, Cuts::Long];
+
+    /// Tells the kind of a run that [`Cuts::apply`] has returned.
+    pub fn of(run: &RunSpec) -> Cuts {
+        if run.settings.nemesis.interval == run.settings.time_limit { Cuts::Long } else { Cuts::Short }
+    }
+
+    /// Returns the run that tries the configuration of `run` with these cuts, unless it has faults already.
+    pub fn apply(self, run: &RunSpec) -> Option<RunSpec> {
+        let mut settings = run.settings.clone();
+        let applies = settings.nemesis.faults.is_empty()
+            && settings.workload == WorkloadKind::Broadcast
+            && settings.node_count > 1;
+        settings.nemesis.faults = Faults::partition();
+        match self {
+            // At the default interval, a run may end before its first partition heals.
+            Cuts::Short => {
+                settings.nemesis.interval =
+                    Duration::from_millis(settings.time_limit.as_millis().div_ceil(5) as u64);
+            }
+            // Maelstrom's partitions last up to twice their default interval.
+            Cuts::Long => {
+                settings.time_limit = settings.time_limit.min(2 * Nemesis::default().interval);
+                settings.nemesis.interval = settings.time_limit;
+            }
+        }
+        applies.then(|| RunSpec { settings, repetition: 1, seed: None, ..run.clone() })
+    }
+
+    /// Returns whether `partitioned` tries the line of `run`, at any timeout.
+    pub(super) fn tries_line(partitioned: &RunSpec, run: &RunSpec) -> bool {
+        Cuts::of(partitioned).apply(run).is_some_and(|run| partitioned.is_on_line_of(&run))
+    }
+
+    /// Names the faults of `run`, after the word "with".
+    pub fn describe(run: &RunSpec) -> String {
+        match Cuts::of(run) {
+            Cuts::Short => "partitions".to_owned(),
+            Cuts::Long => format!("a cut of {} s", run.settings.time_limit.as_secs_f64()),
+        }
+    }
+}
