@@ -1,15 +1,12 @@
 //! Nodes that start quickly. In a short run, starting or building a node takes longer than all else.
 
-use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use super::{copy_program, fixture_node, program};
 
-/// Writes a node in Python, which has the module `json` without importing it: that of `lib/quick_json.py`.
+/// Writes a node in Python that has imported `json` and `sys`.
 pub fn write_python_node(path: &Path, code: &str) {
-    let library = fixture_node("lib");
-    let start = format!("import sys; sys.path.append({library:?}); import quick_json as json");
-    program(path, &format!("#!/usr/bin/env -S python3 -S\n{start}\n{code}"));
+    program(path, &format!("#!/usr/bin/env -S python3 -S\nimport json, sys\n{code}"));
 }
 
 /// Writes a shell script that executes `lines`, and then `node` with the words of `arguments`.
@@ -20,8 +17,7 @@ pub fn write_shell_node(path: &Path, lines: &str, node: &Path, arguments: &str) 
     program(path, &format!("#!/bin/sh\n# Answers with init_ok.\n{lines}\nexec {node:?} {arguments}\n"));
 }
 
-/// Copies `node.py`, which misbehaves as the name of its file says, and links its library beside it.
+/// Copies `node.py`, which misbehaves as the name of its file says.
 pub fn copy_misbehaving_node(path: &Path) {
     copy_program(&fixture_node("node.py"), path);
-    symlink(fixture_node("lib"), path.with_file_name("lib")).unwrap();
 }

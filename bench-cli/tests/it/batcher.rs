@@ -139,7 +139,6 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
 fn a_retry_timer_is_varied_like_any_other() {
     let place = Place::new();
     fs::copy(fixture_node("source/retry.py"), place.path("node.py")).unwrap();
-    fs::copy(fixture_node("lib/quick_json.py"), place.path("quick_json.py")).unwrap();
     let sweep =
         format!("sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out");
     let said = says(&place, &sweep, 0, "git apply");

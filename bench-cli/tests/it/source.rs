@@ -31,7 +31,6 @@ pub fn says(place: &Place, command: &str, status: i32, expected: &str) -> String
 pub fn python_node() -> Place {
     let place = Place::new();
     fs::copy(fixture_node("source/batches.py"), place.path("node.py")).unwrap();
-    fs::copy(fixture_node("lib/quick_json.py"), place.path("quick_json.py")).unwrap();
     fs::write(place.path("tuning.py"), "RESEND_AFTER = 2.0\r\nWINDOW = 0.2\r\n").unwrap();
     place
 }

@@ -20,9 +20,7 @@ fn an_ordinary_user_can_simulate() {
     let bin = folder.path().join("node.py");
     let text = fs::read_to_string(fixture_node("workloads/echo.py")).expect("a node");
     program(&bin, &text);
-    for library in ["brisk.py", "quick_json.py"] {
-        fs::copy(fixture_node("workloads").join(library), folder.path().join(library)).expect("a library");
-    }
+    fs::copy(fixture_node("workloads/mael.py"), folder.path().join("mael.py")).expect("its library");
     let flags =
         "--reuid 65534 --regid 65534 --clear-groups --no-new-privs --bounding-set -all --inh-caps -all";
     let allowed = Command::new("chown").arg("-R").arg("65534:65534").arg(folder.path()).status();

@@ -40,10 +40,7 @@ fn a_seed_repeats_a_run() {
         ("batching.py", "-w broadcast --node-count 5 --rate 100 --latency 100 --loss 0.05"),
         ("gossip.py", "-w broadcast --node-count 3 --rate 50 --latency 10 --latency-dist exponential"),
         ("kv_store.py", "-w broadcast --node-count 3 --rate 20 --latency 5"),
-        (
-            "workloads/counter.py",
-            "-w pn-counter --node-count 3 --rate 50 --nemesis partition,kill,pause --node-args asyncio",
-        ),
+        ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 50 --nemesis partition,kill,pause"),
     ] {
         let run = |seed: &str| {
             let flags = format!("{flags} --time-limit 5 --recovery 2 --nemesis-interval 1 --seed {seed}");
