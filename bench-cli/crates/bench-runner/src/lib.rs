@@ -14,7 +14,7 @@
 //! A module imports only from the layers listed before its own.
 //!
 //! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
-//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`, `copies`, `few`,
+//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`, `copies`,
 //!    [`stack_trace`] and `error_line` (the error in a node's stderr)
 //! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
 //! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
@@ -35,8 +35,6 @@ pub mod copies;
 pub mod error;
 mod error_line;
 pub mod explain;
-#[doc(hidden)]
-pub mod few;
 pub mod judge;
 #[doc(hidden)]
 pub mod listing;

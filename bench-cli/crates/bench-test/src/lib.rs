@@ -39,7 +39,7 @@ pub use bench_runner::{
     process, runner, signals, spacing, stack_trace, store, system, text, wire,
 };
 #[doc(hidden)]
-pub use bench_runner::{causes, few, listing, routes};
+pub use bench_runner::{causes, listing, routes};
 #[doc(hidden)]
 pub use compat::plan;
 pub use compat::program;

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use bench_test::few::SortFew as _;
 use plotters::chart::{ChartBuilder, ChartContext};
 use plotters::coord::cartesian::Cartesian2d;
 use plotters::coord::combinators::{IntoLogRange as _, LogCoord};
@@ -94,7 +93,7 @@ impl Axis {
         /// The share of a linear axis within which half of the values are crowded.
         const CROWDED: f64 = 1.0 / 7.0;
         let mut values: Vec<f64> = values.into_iter().collect();
-        values.sort_few_by(f64::total_cmp);
+        values.sort_by(f64::total_cmp);
         values.dedup();
         let positive = values.strip_prefix(&[0.0]).unwrap_or(&values);
         let &[min, _, .., max] = positive else { return Axis::spanning(values) };

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use anyhow::{bail, ensure};
 use bench_sweep::analysis::Series;
 use bench_sweep::spec::{Parameter, RunSpec};
-use bench_test::few::SortFew as _;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -99,7 +98,7 @@ fn has_gaps(series: &[Series<'_>]) -> bool {
 fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
     let strength = |index: &usize| rows.iter().map(|effects| effects.terms[*index].share).fold(0.0, f64::max);
     let mut indices: Vec<usize> = (0..count).collect();
-    indices.sort_few_by(|a, b| strength(b).total_cmp(&strength(a)));
+    indices.sort_by(|a, b| strength(b).total_cmp(&strength(a)));
     indices.truncate(MAX_PANELS);
     indices.sort_unstable();
     indices

@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
-use bench_test::few::SortFew as _;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use super::Content;
@@ -109,7 +108,7 @@ pub(crate) fn render(
 fn columns(series: &[Series<'_>]) -> Vec<f64> {
     let mut xs: Vec<f64> =
         series.iter().flat_map(|one| one.records.iter().filter_map(|run| one.x(run))).collect();
-    xs.sort_few_by(f64::total_cmp);
+    xs.sort_by(f64::total_cmp);
     xs.dedup();
     xs
 }

@@ -8,7 +8,6 @@ use bench_sweep::analysis::plan::Proposal;
 use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::spec::{Parameter, RunSpec};
-use bench_test::few::SortFew as _;
 use bench_test::options::shell;
 
 use super::no_answer::{no_answer, obstacle, timeouts_tried};
@@ -143,11 +142,11 @@ fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
         decisions.retain(|(_, decision)| decision.recommendation().is_some() || !decision.is_met());
     }
     let omitted = decisions.len().saturating_sub(MAX_DECISIONS);
-    decisions.sort_few_by_key(|(_, decision)| (!is_confirmed(decision), decision.is_met()));
+    decisions.sort_by_key(|(_, decision)| (!is_confirmed(decision), decision.is_met()));
     decisions.truncate(MAX_DECISIONS);
     // A source that no timeout can save needs an edit, which comes last.
     let has_source = conclusions.runs().patch_base.is_some();
-    decisions.sort_few_by_key(|(index, decision)| (has_source && decision.remedy().is_some(), *index));
+    decisions.sort_by_key(|(index, decision)| (has_source && decision.remedy().is_some(), *index));
     let mut answers: Vec<Line> =
         decisions.iter().flat_map(|(_, decision)| lines(decision, conclusions)).collect();
     answers.extend(value_for_all_limits(conclusions).map(Line::Prose));

@@ -4,7 +4,6 @@ use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::Quantile;
-use bench_test::few::SortFew as _;
 
 use super::equation;
 
@@ -39,7 +38,7 @@ impl<'a> Lines<'a> {
         let mut quantiles: Vec<Quantile> = present([Quantile::P50, Quantile::Max]).collect();
         if quantiles.len() < 2 {
             quantiles.extend(present([Quantile::P95, Quantile::P99]));
-            quantiles.sort_few();
+            quantiles.sort();
         }
         let mut equations: Vec<String> = match quantiles.is_empty() {
             true => equation::of_messages(series).into_iter().collect(),

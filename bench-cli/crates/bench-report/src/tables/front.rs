@@ -4,7 +4,6 @@ use bench_harness::plural::are;
 use bench_sweep::analysis::pareto::Standing;
 use bench_sweep::analysis::{Conclusions, pareto};
 use bench_sweep::record::Quantile;
-use bench_test::few::SortFew as _;
 use bench_test::output::sheet::Sheet;
 
 use super::cells::{axis_title, spread};
@@ -34,7 +33,7 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
         return Some(Part { title, sheet: Sheet::new(&[]), legend, remarks: vec![remark] });
     }
     let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
-    front.sort_few_by(|a, b| messages(a).total_cmp(&messages(b)));
+    front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
     let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "median", "max", "front of"]);
     sheet.rows.extend(front.iter().map(|Standing { series, point, fronts, .. }| {
         let latency = |quantile: Quantile| spread(point.latency(quantile), 0);

@@ -31,7 +31,6 @@ use bench_harness::settings::{Fault, WorkloadKind};
 
 pub(crate) use self::messages::advice;
 pub(crate) use self::page::section;
-use crate::few::SortFew as _;
 use crate::output::{terminal, wrap};
 use crate::store::journal::Journal;
 
@@ -147,7 +146,7 @@ fn proofs(history: &History, counterexample: &Counterexample, journal: Option<&J
 fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> Vec<TimelineRow> {
     let mut rows = proofs(history, counterexample, journal);
     if counterexample.picture != Diagram::Cycle {
-        rows.sort_few_by_key(|row| row.began);
+        rows.sort_by_key(|row| row.began);
     }
     let times = || rows.iter().map(|row| row.began);
     let (Some(first), Some(last)) = (times().min(), times().max()) else { return rows };

@@ -17,7 +17,6 @@ use bench_harness::run::Unanswered;
 use bench_harness::{history, json};
 
 use super::failures::fault_during;
-use crate::few::SortFew as _;
 use crate::output_tail::OutputTail;
 use crate::stack_trace;
 
@@ -44,7 +43,7 @@ impl Silence {
         let pending = history.event(self.first_timeout).invocation..self.first_timeout;
         let mut all = completions(history, self.node);
         all.retain(|(_, op)| op.is_time_out() && pending.contains(&op.invocation));
-        all.sort_few_by_key(|(_, op)| op.invocation);
+        all.sort_by_key(|(_, op)| op.invocation);
         all.into_iter().take(MAX_REQUESTS).map(|(index, _)| index).collect()
     }
 
@@ -130,7 +129,7 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
             None => ("never-answered", first_timeout),
         };
     let mut shown: Vec<&Silence> = silences.iter().collect();
-    shown.sort_few_by_key(|silence| silence.last_reply.unwrap_or(u32::MAX));
+    shown.sort_by_key(|silence| silence.last_reply.unwrap_or(u32::MAX));
     let witness = |index: u32| {
         let event = history.event(index);
         let value = history::file::value(history, &history.event(event.invocation).value, SHOWN);
@@ -215,7 +214,7 @@ fn distinct_stacks<'a>(threads: impl Iterator<Item = Thread<'a>>) -> Vec<(String
     let is_locked =
         |stack: &str| ["[sync.", "[semacquire", "[BLOCKED", "[futex"].iter().any(|it| stack.starts_with(it));
     let mut stacks: Vec<(String, usize)> = counts.into_iter().collect();
-    stacks.sort_few_by_key(|(stack, threads)| Reverse((is_locked(stack), *threads)));
+    stacks.sort_by_key(|(stack, threads)| Reverse((is_locked(stack), *threads)));
     stacks
 }
 

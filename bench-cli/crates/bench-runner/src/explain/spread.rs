@@ -14,7 +14,6 @@ use serde_json::Value as Json;
 
 use super::seconds;
 use crate::config::DATA_VARIABLE;
-use crate::few::SortFew as _;
 
 use crate::store::journal::{Journal, Message};
 
@@ -73,7 +72,7 @@ pub(crate) fn last_messages<'a>(
         Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, has_arrived, since })
     };
     let mut all: Vec<LastMessage<'_>> = lacking.iter().filter_map(last).collect();
-    all.sort_few_by_key(|last| !last.has_value);
+    all.sort_by_key(|last| !last.has_value);
     all
 }
 

@@ -7,7 +7,6 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::{Function, History, OpType};
 use serde_json::Value as Json;
 
-use crate::few::SortFew as _;
 use crate::store::journal::{Journal, Message};
 
 /// A read of `seq-kv` that missed an earlier change of its key.
@@ -32,7 +31,7 @@ impl<'a> StaleRead<'a> {
                 && message.delivered.is_some_and(|at| at <= wrong.time)
         };
         let mut served: Vec<&Message> = journal.messages().iter().filter(is_served).collect();
-        served.sort_few_by_key(|message| message.delivered);
+        served.sort_by_key(|message| message.delivered);
         // For each key: its last change, and how much the node's last read of it missed.
         let (mut changes, mut missed) = (BTreeMap::new(), BTreeMap::new());
         for message in served {

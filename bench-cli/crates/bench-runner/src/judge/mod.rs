@@ -34,7 +34,6 @@ pub use self::policy::Policy;
 pub use self::shortfall::few_operations;
 pub(crate) use self::shortfall::few_operations_in;
 use crate::error::{RunError, with_path};
-use crate::few::SortFew as _;
 
 /// The file in a run's directory that lists its findings.
 pub const FINDINGS_FILE: &str = "findings.json";
@@ -55,7 +54,7 @@ impl Extend<Finding> for Findings {
     fn extend<I: IntoIterator<Item = Finding>>(&mut self, findings: I) {
         self.0.extend(findings);
         // The sort is stable, since a checker lists its anomalies with causes first, too.
-        self.0.sort_few_by_key(|finding| match &finding.cause {
+        self.0.sort_by_key(|finding| match &finding.cause {
             Cause::WrongValue(_) => (Cause::WrongValue(String::new()), false),
             // A breach of the protocol explains silences and omissions, but no wrong value.
             Cause::StrayLine => (Cause::WrongValue(String::new()), true),

@@ -10,7 +10,6 @@ use anyhow::{Context as _, bail, ensure};
 
 use super::durations::{DefaultUnit, parse_duration};
 use super::value::Value;
-use crate::few::SortFew as _;
 use crate::spacing::round_down;
 
 /// The limit on the length of a list. A range with more values is almost certainly a typo.
@@ -69,7 +68,7 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
     }
     let is_duration = |choice: &Choice| choice.value.as_duration().is_some();
     if unit.is_some() {
-        choices.sort_few_by(|a, b| a.value.cmp(&b.value));
+        choices.sort_by(|a, b| a.value.cmp(&b.value));
     } else if choices.iter().any(is_duration) && !choices.iter().all(is_duration) {
         if let Some(Choice { text, .. }) = choices.iter().find(|choice| choice.value.as_number().is_some()) {
             bail!("{text:?} has no unit, but other values of the list have one; write {text}ms or {text}s");

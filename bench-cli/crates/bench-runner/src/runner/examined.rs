@@ -11,7 +11,6 @@ use super::RunControl;
 use super::driver::{DriverStats, Liveness};
 use crate::config::TestConfig;
 use crate::explain::{diagnosis, early_end, silence};
-use crate::few::SortFew as _;
 use crate::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations_in};
 use crate::output_tail::OutputTail;
 use crate::wire::protocol_error::ProtocolError;
@@ -69,7 +68,7 @@ impl Examined {
         }
         let broke = findings.iter().find(|finding| finding.cause == Cause::BrokeAfterRun);
         causes.extend(broke.map(|finding| format!("Then, {}.", finding.sentence)));
-        counterexamples.sort_few_by_key(|counterexample| match counterexample.claim() {
+        counterexamples.sort_by_key(|counterexample| match counterexample.claim() {
             Claim::WrongValue => 0,
             Claim::Stuck => 1,
             _ => 2,

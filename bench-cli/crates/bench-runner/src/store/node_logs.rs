@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::few::SortFew as _;
 use crate::listing;
 
 /// The folder in a run's directory with each node's stderr, as `NAME.log`.
@@ -14,7 +13,7 @@ pub(crate) fn names(directory: &Path) -> Vec<String> {
     let name = |file: PathBuf| Some(file.file_name()?.to_str()?.strip_suffix(".log")?.to_owned());
     let mut names: Vec<String> =
         listing::paths(&directory.join(FOLDER)).into_iter().filter_map(name).collect();
-    names.sort_few_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+    names.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     names
 }
 

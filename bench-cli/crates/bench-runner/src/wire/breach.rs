@@ -11,7 +11,6 @@ use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
 use super::message::parse_line;
-use crate::few::SortFew as _;
 use crate::quote::quote;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -128,7 +127,7 @@ pub(crate) fn unmatched_replies<'a>(
         }
     }
     let mut suspects: Vec<_> = suspects.into_values().collect();
-    suspects.sort_few_by_key(|(index, ..)| *index);
+    suspects.sort_by_key(|(index, ..)| *index);
     let mut nodes = FxHashSet::default();
     suspects
         .into_iter()

@@ -22,8 +22,6 @@ mod standing;
 pub mod step;
 mod t_test;
 
-use bench_test::few::SortFew as _;
-
 #[doc(hidden)]
 pub use self::bytes::{BytesChange, compare_bytes};
 pub(crate) use self::pairing::Pair;
@@ -289,7 +287,7 @@ fn holm_correct<'a>(tested: impl Iterator<Item = &'a mut Tested>) {
         test.as_mut().map(|test| (test.p(), test, difference))
     };
     let mut tested: Vec<_> = tested.filter_map(with_p).collect();
-    tested.sort_few_by(|a, b| a.0.total_cmp(&b.0));
+    tested.sort_by(|a, b| a.0.total_cmp(&b.0));
     let count = tested.len();
     let (mut floor, mut rejected) = (0.0_f64, 0);
     for (rank, (p, test, difference)) in tested.into_iter().enumerate() {

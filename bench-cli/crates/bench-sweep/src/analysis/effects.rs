@@ -11,7 +11,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use bench_test::few::SortFew as _;
 use bench_test::options::value::Value;
 
 use super::metric::Metric;
@@ -324,7 +323,7 @@ impl Design {
         };
         let share = |squares: f64| if total > 0.0 { squares / total } else { 0.0 };
         let mut order: Vec<usize> = (0..terms.len()).collect();
-        order.sort_few_by(|&a, &b| (a >= mains).cmp(&(b >= mains)).then(gains[b].1.total_cmp(&gains[a].1)));
+        order.sort_by(|&a, &b| (a >= mains).cmp(&(b >= mains)).then(gains[b].1.total_cmp(&gains[a].1)));
         let sequential = fits.sequential_squares(&order);
         let unexplained = (total - within - sequential.iter().sum::<f64>()).max(0.0);
         let tests = gains.len();

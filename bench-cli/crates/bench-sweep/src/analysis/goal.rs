@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use bench_test::few::SortFew as _;
-
 use super::MetricDef;
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -48,7 +46,7 @@ impl Goal {
             Some((metric, if limit > 0.0 { highest / limit } else { f64::INFINITY }))
         };
         let mut loads: Vec<_> = self.bounds.iter().filter_map(load).collect();
-        loads.sort_few_by(|a, b| b.1.total_cmp(&a.1));
+        loads.sort_by(|a, b| b.1.total_cmp(&a.1));
         loads
     }
 

@@ -1,7 +1,6 @@
 //! Text descriptions of runs, their settings, and the differences between sweeps.
 
 use bench_harness::settings::Settings;
-use bench_test::few::SortFew as _;
 use bench_test::options::setting_table::{SettingDef, ValueKind};
 use bench_test::options::value::Value;
 
@@ -27,7 +26,7 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
     let mut all = Parameter::all(one.iter().chain(other).map(|record| &record.run));
     // The series name already includes the strategy.
     all.retain(|parameter| *parameter != Parameter::Strategy);
-    all.sort_few_by_key(|parameter| !matches!(parameter, Parameter::Setting(_)));
+    all.sort_by_key(|parameter| !matches!(parameter, Parameter::Setting(_)));
     let varying = Parameter::varying(one.iter().chain(other).map(|record| &record.run));
     all.retain(|parameter| !matches!(parameter, Parameter::Setting(_)) || varying.contains(parameter));
     let parameters = all.iter().map(|parameter| {

@@ -14,7 +14,6 @@
 use std::collections::{HashMap, HashSet};
 
 use bench_harness::settings::Settings;
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 
 use super::metric::Metric;
@@ -164,7 +163,7 @@ fn sample(runs: &[&RunRecord]) -> Option<Sample> {
 fn behind(messages: &MetricStats, latency: &MetricStats) -> Vec<bool> {
     let medians = messages.medians.iter().zip(&latency.medians).zip(0..);
     let mut medians: Vec<(f64, f64, usize)> = medians.map(|((a, b), index)| (*a, *b, index)).collect();
-    medians.sort_few_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
+    medians.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
     let (mut behind, mut least) = (vec![false; medians.len()], f64::INFINITY);
     for equal in medians.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
         equal.iter().for_each(|&(_, latency, index)| behind[index] = least <= latency);

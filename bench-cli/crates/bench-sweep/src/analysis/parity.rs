@@ -1,7 +1,6 @@
 //! Checks that an engine reproduces the results of a reference engine, such as real Maelstrom. Series are
 //! paired as in [`compare`](super::compare), and their medians must agree within a tolerance.
 
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::ClockKind;
 use node::StrategyKind;
 
@@ -108,7 +107,7 @@ impl<'a> Parity<'a> {
         }
         // Keep the metrics of each configuration together.
         let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
-        ratios.sort_few_by_key(|ratio| (name(ratio.configuration), ratio.configuration.run.batch_timeout));
+        ratios.sort_by_key(|ratio| (name(ratio.configuration), ratio.configuration.run.batch_timeout));
         Parity { ratios, tolerance }
     }
 

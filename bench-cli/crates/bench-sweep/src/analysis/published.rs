@@ -1,7 +1,6 @@
 //! Other people's results for challenges 3d and 3e, each with a source. Includes both the numbers that the
 //! authors published and our own measurements of their nodes on one machine.
 
-use bench_test::few::SortFew as _;
 use bench_test::options::durations::milliseconds;
 use bench_test::options::engine::EngineKind;
 use serde::Deserialize;
@@ -46,7 +45,7 @@ pub fn best_known() -> Vec<Published> {
     let mut all = all();
     all.retain(|one| one.scope == "servers");
     // Of several measurements of a solution, the first is kept: ours, and then one under Maelstrom.
-    all.sort_few_by_key(|row| (row.name.clone(), row.by != "us", row.engine != EngineKind::Maelstrom.name()));
+    all.sort_by_key(|row| (row.name.clone(), row.by != "us", row.engine != EngineKind::Maelstrom.name()));
     all.dedup_by(|later, earlier| later.name == earlier.name);
     all
 }
@@ -57,7 +56,7 @@ pub fn compared(limits: &Limits, msgs_per_op: f64) -> String {
     let messages = limits.msgs_per_op.unwrap_or(f64::INFINITY);
     let mut others = best_known();
     others.retain(|one| one.msgs_per_op < messages && one.median_ms < median && one.max_ms < max);
-    others.sort_few_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
+    others.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
     let fewer = others.iter().filter(|one| one.msgs_per_op < msgs_per_op).count();
     let best = others.first().map(|one| {
         format!("; {} ({}) is the best of them, at {:.2} msgs/op", one.name, one.language, one.msgs_per_op)

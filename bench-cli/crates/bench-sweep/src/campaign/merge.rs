@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::start_date::StartDate;
 use bench_test::text;
@@ -64,7 +63,7 @@ pub fn shards_in(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     // A shard creates its folder shortly before its CSV. List the folder instead of calling `exists`, since
     // NFS may have cached that the CSV is missing.
     paths.retain(|path| files_in(path).iter().any(|file| file.ends_with(CSV_FILE)));
-    paths.sort_few();
+    paths.sort();
     ensure!(!paths.is_empty(), "no shard in {} has started", shards.display());
     Ok(paths)
 }
@@ -302,14 +301,14 @@ pub(super) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
 fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, grid: &[RunSpec]) -> Vec<RunRecord> {
     let shards = shards.into_iter().map(|record| (false, record));
     let mut all: Vec<_> = shards.chain(earlier.into_iter().map(|record| (true, record))).collect();
-    all.sort_few_by_key(|(is_earlier, record)| (!record.is_ok(), *is_earlier, record.measured.started_at));
+    all.sort_by_key(|(is_earlier, record)| (!record.is_ok(), *is_earlier, record.measured.started_at));
     let mut best = HashMap::new();
     for (_, record) in all {
         best.entry(record.run.identity()).or_insert(record);
     }
     let mut records: Vec<RunRecord> = grid.iter().filter_map(|run| best.remove(&run.identity())).collect();
     let mut others: Vec<RunRecord> = best.into_values().collect();
-    others.sort_few_by_key(|record| (record.measured.started_at, record.run.repetition, record.run.seed));
+    others.sort_by_key(|record| (record.measured.started_at, record.run.repetition, record.run.seed));
     records.extend(others);
     records
 }

@@ -2,7 +2,6 @@
 
 use std::cell::OnceCell;
 
-use bench_test::few::SortFew as _;
 use csv::StringRecord;
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -118,7 +117,7 @@ impl ColumnLayout {
             record.measured.figures = record.measured.figures.map(|metrics| metrics.with_value_counts(0));
         }
         // Sort by name, as in a `RunSpec` built from a sweep, whatever the column order.
-        record.run.parameters.sort_few_by(|(one, _), (other, _)| one.cmp(other));
+        record.run.parameters.sort_by(|(one, _), (other, _)| one.cmp(other));
         record.void_if_cut_short();
         Ok(record)
     }

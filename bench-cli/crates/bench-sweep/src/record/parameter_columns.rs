@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use bench_test::few::SortFew as _;
 use bench_test::options::value::Value;
 
 use super::cell::Cell;
@@ -69,7 +68,7 @@ impl ParameterColumns {
                 columns.push(ParameterColumn { parameter: name.clone(), in_ms });
             }
         }
-        columns.sort_few_by(|a, b| a.parameter.cmp(&b.parameter));
+        columns.sort_by(|a, b| a.parameter.cmp(&b.parameter));
         ParameterColumns(columns)
     }
 

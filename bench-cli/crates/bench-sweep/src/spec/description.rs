@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::start_date::StartDate;
 use bench_test::options::value::Value;
@@ -88,7 +87,7 @@ impl Build {
         let anchors = self.source.iter().flat_map(|table| &table.vary);
         let mut written: Vec<_> =
             anchors.filter_map(|anchor| Some((&*anchor.parameter, anchor.value.as_deref()?))).collect();
-        written.sort_few_by_key(|(name, _)| *name);
+        written.sort_by_key(|(name, _)| *name);
         written.dedup();
         written
     }
@@ -157,7 +156,7 @@ impl Description {
         let Rest { build, start_date, parameters } = toml::from_str(text)?;
         let build = Build { start_date: start_date.or(Some(StartDate::UNDATED)), ..build };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
-        names.sort_few_by_key(|name| name.span().start);
+        names.sort_by_key(|name| name.span().start);
         Ok(Description { file, build, order: names.into_iter().map(Spanned::into_inner).collect() })
     }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use bench_harness::plural::are;
 use bench_harness::settings::{Settings, WorkloadKind};
-use bench_test::few::SortFew as _;
 use bench_test::options::batcher;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
@@ -113,14 +112,14 @@ impl Grid {
             Parameter::BatchTimeout => 3,
         };
         if parameter == Parameter::BatchTimeout {
-            values.sort_few_by(|a, b| a.value.cmp(&b.value));
+            values.sort_by(|a, b| a.value.cmp(&b.value));
         }
         match self.axes.iter_mut().find(|(own, _)| *own == parameter) {
             Some((_, own)) => *own = values,
             None => self.axes.push((parameter, values)),
         }
         self.axes.retain(|(_, values)| !values.is_empty());
-        self.axes.sort_few_by_key(rank);
+        self.axes.sort_by_key(rank);
     }
 
     pub fn set_timeouts(&mut self, timeouts: impl IntoIterator<Item = Duration>) {

@@ -5,8 +5,6 @@
 
 use std::f64::consts::SQRT_2;
 
-use bench_test::few::SortFew as _;
-
 use super::groups::{Group, Groups};
 
 /// The smallest relative gap between two groups of runs.
@@ -82,7 +80,7 @@ impl SlowGroup {
 
     /// Cuts `values` at the first gap above `min_gap` that is twice as wide as the range above it.
     fn new(mut values: Vec<f64>, min_gap: f64) -> Option<SlowGroup> {
-        values.sort_few_by(|a, b| b.total_cmp(a));
+        values.sort_by(|a, b| b.total_cmp(a));
         let highest = *values.first()?;
         let cut = values
             .windows(2)

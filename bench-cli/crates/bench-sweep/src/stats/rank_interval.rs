@@ -5,8 +5,6 @@
 //! test would not reject. (E. L. Lehmann, *Nonparametrics: Statistical Methods Based on Ranks* (1975),
 //! section 2.6, applied to logarithms.)
 
-use bench_test::few::SortFew as _;
-
 use super::distribution::normal_quantile;
 
 /// The probability that the interval holds the true factor.
@@ -20,7 +18,7 @@ const MAX_EXACT_PAIRS: usize = 2_500;
 pub fn ratio_interval(numerators: &[f64], denominators: &[f64]) -> Option<(f64, f64)> {
     let pairs = numerators.iter().flat_map(|n| denominators.iter().map(move |d| n / d));
     let mut ratios: Vec<f64> = pairs.collect();
-    ratios.sort_few_by(f64::total_cmp);
+    ratios.sort_by(f64::total_cmp);
     let rank = rank(numerators.len(), denominators.len())?;
     Some((ratios[rank - 1], ratios[ratios.len() - rank]))
 }

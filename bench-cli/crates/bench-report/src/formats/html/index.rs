@@ -2,7 +2,6 @@
 
 use bench_harness::plural::count;
 use bench_sweep::record::RunRecord;
-use bench_test::few::SortFew as _;
 use bench_test::output::html;
 use bench_test::store::verdict::{Outcome, StoredVerdict};
 use maud::{Markup, html};
@@ -59,7 +58,7 @@ pub fn page_with(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     let newest = |listed: &Listed| {
         listed.records.iter().flatten().filter_map(|record| record.measured.started_at).max()
     };
-    sweeps.sort_few_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
+    sweeps.sort_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
     let title = match (sweeps.is_empty(), tests.all) {
         (_, 0) => format!("Sweeps in {root}"),
         (true, _) => "Tests".to_owned(),

@@ -6,7 +6,6 @@ mod curves;
 use std::ops::Range;
 
 use anyhow::ensure;
-use bench_test::few::SortFew as _;
 
 use self::curves::FrontierCurve;
 use super::Content;
@@ -283,7 +282,7 @@ fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     let beats = |one: (f64, f64), other: (f64, f64)| one != other && one.0 <= other.0 && one.1 <= other.1;
     let mut best: Vec<&Published> =
         published.iter().filter(|one| !published.iter().any(|other| beats(at(other), at(one)))).collect();
-    best.sort_few_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
+    best.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
     for one in best.into_iter().take(MAX_NAMES) {
         panel.chart.label(at(one), f64::INFINITY, &one.name, 11, MUTED);
     }

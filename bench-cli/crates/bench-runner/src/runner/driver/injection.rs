@@ -7,7 +7,6 @@ use simtime::Stall;
 
 use super::Driver;
 use crate::error::RunError;
-use crate::few::SortFew as _;
 use crate::process::traced::SimulatedProcess;
 use crate::runner::control::Injections;
 
@@ -120,7 +119,7 @@ impl Driver<'_> {
     pub(super) fn injections(&self) -> Injections {
         let mut stalls = self.stall_log.take();
         stalls.iter_mut().for_each(|(_, stall)| stall.at = stall.at.saturating_sub(self.origin()));
-        stalls.sort_few_by_key(|(_, stall)| (stall.at, stall.index));
+        stalls.sort_by_key(|(_, stall)| (stall.at, stall.index));
         Injections { faults: self.run.fired_faults().to_vec(), stalls }
     }
 }

@@ -18,7 +18,6 @@ use rustc_hash::FxHashMap;
 use self::fressian::Decoder;
 use super::journal::{Journal, MAX_BYTES};
 use super::maelstrom_log;
-use crate::few::SortFew as _;
 use crate::{listing, text};
 
 pub(super) const FOLDER: &str = "net-journal";
@@ -87,7 +86,7 @@ impl Recording {
         }
         let mut paths = listing::paths(&folder);
         paths.retain(|path| path.extension().is_some_and(|end| end == "fressian") && path.is_file());
-        paths.sort_few();
+        paths.sort();
         let size: u64 = paths.iter().flat_map(|path| path.metadata()).map(|file| file.len()).sum();
         if size > MAX_BYTES as u64 {
             return Err(Error::TooLarge);

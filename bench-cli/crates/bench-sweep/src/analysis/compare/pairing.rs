@@ -6,7 +6,6 @@
 
 use std::collections::HashMap;
 
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::ClockKind;
 
 use super::SIGNIFICANCE;
@@ -101,7 +100,7 @@ pub fn pairs<'a, 'r>(
         pairs.extend(found);
     }
     // Restore the baseline's order.
-    pairs.sort_few_by_key(|(one, _)| before.iter().position(|series| series.name == one.name));
+    pairs.sort_by_key(|(one, _)| before.iter().position(|series| series.name == one.name));
     pairs
 }
 

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use bench_test::causes::Habit;
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 
 use super::check::{FRESH_RUNS, MAX_CHECKS, Room, Ruling, rule};
@@ -240,9 +239,8 @@ impl<'a> Search<'a> {
                 confirmed.push(check);
             }
         }
-        confirmed.sort_few_by(|a, b| {
-            self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms()))
-        });
+        confirmed
+            .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
         let may_go_on =

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use bench_harness::plural::{count, were};
-use bench_test::few::SortFew as _;
 use bench_test::options::durations::milliseconds;
 
 use super::{Subject, Warning};
@@ -75,7 +74,7 @@ fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
     }
     let mut hosts: Vec<(String, usize)> =
         late.into_iter().filter(|(_, late)| *late > 0).map(|(host, late)| (host.to_owned(), late)).collect();
-    hosts.sort_few_by_key(|(_, late)| Reverse(*late));
+    hosts.sort_by_key(|(_, late)| Reverse(*late));
     hosts
 }
 

@@ -2,8 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_test::few::SortFew as _;
-
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
@@ -91,7 +89,7 @@ fn execute_on_one_engine(
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let mut parts = parts(batches, options)?;
-    parts.sort_few_by_key(|part| part.options.directory != options.directory);
+    parts.sort_by_key(|part| part.options.directory != options.directory);
     parts[0].spec.clone_from(spec);
     Ok(parts::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
 }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path};
 use std::time::Duration;
 
-use bench_test::few::SortFew as _;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
 
 use crate::spec::{Node, RunSpec};
@@ -43,7 +42,7 @@ pub(super) fn designs(runs: &[&RunSpec]) -> Vec<String> {
             argument.value = without_timeout(&argument.value, run).unwrap_or_default();
         }
         own.retain(|argument| !is_timeout[&argument.name] || !argument.value.is_empty());
-        own.sort_few();
+        own.sort();
     }
     let design = |(program, own): (String, &Vec<Argument>)| {
         let differing = own.iter().filter(|argument| !all.iter().all(|other| other.contains(argument)));

@@ -7,7 +7,6 @@ use std::{fs, io};
 
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::shell;
 use bench_test::options::start_date::StartDate;
@@ -181,7 +180,7 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
             others.push(part.clone());
         }
     }
-    others.sort_few();
+    others.sort();
     let shown: Vec<String> = others.iter().take(5).map(|file| format!("\n  {}", file.display())).collect();
     ensure!(
         others.is_empty(),

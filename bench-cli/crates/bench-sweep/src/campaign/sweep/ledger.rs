@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_test::few::SortFew as _;
 use bench_test::text;
 use serde::{Deserialize, Serialize};
 
@@ -194,7 +193,7 @@ fn without_table(spec_file: &str) -> String {
 fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
     let is_top = subfolder == Path::new("");
     let mut entries = files_in(&folder.join(subfolder));
-    entries.sort_few();
+    entries.sort();
     for entry in entries {
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
         let path = subfolder.join(&*name);

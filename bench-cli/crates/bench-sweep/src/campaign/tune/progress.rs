@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use bench_harness::plural::count;
-use bench_test::few::SortFew as _;
 
 use super::{Budget, Tuner};
 use crate::analysis::Warning;
@@ -36,7 +35,7 @@ impl Observer for Relay<'_> {
 fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
     const RECENT: usize = 6;
     let mut records: Vec<&RunRecord> = records.collect();
-    records.sort_few_by_key(|record| std::cmp::Reverse(record.measured.started_at));
+    records.sort_by_key(|record| std::cmp::Reverse(record.measured.started_at));
     records.truncate(RECENT);
     records.iter().filter_map(|record| record.duration()).sum::<Duration>().checked_div(records.len() as u32)
 }

@@ -33,7 +33,6 @@ mod thorough;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use bench_test::few::SortFew as _;
 use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
@@ -269,7 +268,7 @@ impl Race {
     /// Returns the indices of the candidates that match `wanted`, best mean first.
     fn ranked(&self, wanted: impl Fn(usize) -> bool) -> Vec<usize> {
         let mut ranked: Vec<usize> = (0..self.candidates.len()).filter(|&index| wanted(index)).collect();
-        ranked.sort_few_by(|&a, &b| self.score(a).total_cmp(&self.score(b)));
+        ranked.sort_by(|&a, &b| self.score(a).total_cmp(&self.score(b)));
         ranked
     }
 

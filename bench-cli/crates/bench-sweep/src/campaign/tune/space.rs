@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::value::{Number, Value};
@@ -48,7 +47,7 @@ impl Dimension {
         let is_numeric =
             values.iter().all(|one| one.value.size().is_some() && std::mem::discriminant(&one.value) == kind);
         if is_numeric {
-            values.sort_few_by(|a, b| a.value.cmp(&b.value));
+            values.sort_by(|a, b| a.value.cmp(&b.value));
         }
         Dimension { parameter, values, is_numeric }
     }
@@ -302,7 +301,7 @@ impl Space {
             let values = points.iter().map(|point| point[index].clone());
             let mut values: Vec<Choice> = values.filter(|one| seen.insert(one.value.clone())).collect();
             if axis.is_numeric {
-                values.sort_few_by(|a, b| a.value.cmp(&b.value));
+                values.sort_by(|a, b| a.value.cmp(&b.value));
             }
             sweep.grid.set(axis.parameter.clone(), values);
         }

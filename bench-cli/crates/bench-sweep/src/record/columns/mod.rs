@@ -9,7 +9,6 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
-use bench_test::few::SortFew as _;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::setting_table::{SettingDef, ValueKind};
 use bench_test::options::value::Value;
@@ -134,7 +133,7 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     let mut settings = settings.iter().map(column);
     let mut columns = fields::outcome();
     columns.extend(settings.by_ref().take(12));
-    columns.sort_few_by_key(|column| column.name == "availability");
+    columns.sort_by_key(|column| column.name == "availability");
     columns.extend(fields::provenance());
     columns.extend(settings.next());
     columns.extend(fields::series_and_host());

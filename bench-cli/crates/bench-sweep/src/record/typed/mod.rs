@@ -23,7 +23,6 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::plural::count;
-use bench_test::few::SortFew as _;
 use bench_test::options::value::Value;
 use bench_test::text;
 
@@ -333,7 +332,7 @@ fn record<'a>(
     if failure.is_none() && metrics.msgs_per_op.is_none() && metrics.stable.is_none() {
         return Err("no figures".to_owned());
     }
-    run.parameters.sort_few();
+    run.parameters.sort();
     measured.status = if failure.is_some() { Status::Invalid } else { Status::Ok };
     measured.reason = failure.or(doubt).unwrap_or_default();
     measured.figures = Some(metrics);

@@ -1,7 +1,5 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
-use bench_test::few::SortFew as _;
-
 use super::{MIN_DIFFERENCE, Race};
 use crate::analysis::MetricDef;
 use crate::campaign::tune::space::Configuration;
@@ -38,7 +36,7 @@ impl Race {
         mut scored: Vec<(f64, Configuration)>,
         most: usize,
     ) -> Vec<Configuration> {
-        scored.sort_few_by(|a, b| a.0.total_cmp(&b.0));
+        scored.sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut points = self.new_points(scored.into_iter().map(|(_, point)| point).collect());
         points.truncate(most);
         points
@@ -77,7 +75,7 @@ impl Race {
             }
         }
         let value = |index: &usize| self.value(axis, *index);
-        lines.iter_mut().for_each(|line| line.sort_few_by(|a, b| value(a).total_cmp(&value(b))));
+        lines.iter_mut().for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
         lines
     }
 
