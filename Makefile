@@ -25,9 +25,6 @@ build: ## Build the node and bench-cli (release)
 PROFILE ?= $(if $(SWEEP_FLAGS),release,dev)
 # With the features that tests turn on, `make test` compiles no library a second time.
 AS_IN_TESTS := --features bench-cli/as-in-tests
-# Shortens a build of the profile dev.
-WRAPPER := $(CURDIR)/bench-cli/crates/test-pool/rustc-wrapper.sh
-sweep plot: export RUSTC_WRAPPER ?= $(if $(filter dev,$(PROFILE)),$(WRAPPER))
 QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked $(if $(filter dev,$(PROFILE)),$(AS_IN_TESTS)) --bin bench-cli --
 
 # The tutorial's tree beside the default strategy, unless SWEEP_FLAGS chooses the node.
@@ -48,8 +45,6 @@ ONLY ?=
 # More flags of bench-cli/crates/test-pool, such as POOL_FLAGS=--record.
 POOL_FLAGS ?=
 POOL := $(CARGO) run --locked --quiet $(AS_IN_TESTS) --bin test-pool -- $(if $(ONLY),--only $(ONLY)) $(POOL_FLAGS)
-
-test check: export RUSTC_WRAPPER ?= $(WRAPPER)
 
 .PHONY: test
 test: ## Run all tests but the slow statistical ones
@@ -148,7 +143,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= f8b020d3
+RELEASED ?= b1f6f35f
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)
@@ -208,8 +203,8 @@ check-fuzz: ## Type-check the fuzz targets
 	CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a $(CARGO) check --locked --manifest-path bench-cli/fuzz/Cargo.toml
 
 .PHONY: deny
-deny: ## Check the dependencies' licences and sources (needs cargo-deny)
-	$(CARGO) deny --config .deny.toml check licenses bans sources
+deny: ## Check the dependencies' advisories, licences and sources (needs cargo-deny)
+	$(CARGO) deny --config .deny.toml check
 
 .PHONY: soak-embedded
 soak-embedded: build ## Check that SOAK_RUNS (40) short runs in a row leave memory, files and processes flat

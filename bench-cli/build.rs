@@ -9,10 +9,6 @@ fn main() {
         println!("cargo::rustc-cfg=linux");
         if target("ENV") == "gnu" && ["x86_64", "aarch64"].contains(&&*target("ARCH")) {
             println!("cargo::rustc-cfg=simulated");
-            // Tests start bench-cli thousands of times. Relocating an unoptimised program is half of its start.
-            if std::env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
-                println!("cargo::rustc-link-arg=-no-pie");
-            }
         }
     }
 }

@@ -28,6 +28,16 @@ jobs:
       - run: git fetch --unshallow && cargo install --locked cargo-public-api@0.52.0
       - run: make lint lint-scripts doc api check-fuzz check-aarch64
 
+  # A job of its own, since a new advisory can fail it without a change here.
+  deny:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update --no-self-update stable
+      - run: cargo install --locked cargo-deny
+      - run: make deny
+
   # The oldest Rust that the README promises, which is rust-version in Cargo.toml.
   oldest-rust:
     runs-on: ubuntu-latest
@@ -39,7 +49,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal
       - run: cargo build --locked --workspace --all-targets
 
-  # All tests, with the latest Rust.
+  # All tests, with the latest Rust, and with debug assertions in every crate.
   linux:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -47,7 +57,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup update --no-self-update stable
       # The tests need root for their private Slurm, and for mount and PID namespaces.
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" SKIP_LINTS=1 .ci/run
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" SKIP_LINTS=1 CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true .ci/run
 
   # Tests that need Linux (/proc, Slurm) are left out by cfg(linux). The tests in real_time measure
   # timers, for which shared macOS machines are too busy. They are also too busy for the skipped modules, which start

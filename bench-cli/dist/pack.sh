@@ -25,7 +25,7 @@ fi
 # Builds the wheel of the package in the folder $1, and copies its program $2, so that archive and wheel have the same
 # file. --zig is cargo-zigbuild, which links against an older glibc than this machine has.
 build() {
-    local flags=(--release --locked --strip --bindings bin --target "$target" --out "$work/$1")
+    local flags=(--profile shipped --locked --strip --bindings bin --target "$target" --out "$work/$1")
     [[ $target != *-linux-gnu ]] || flags+=(--zig --compatibility "manylinux_${glibc/./_}")
     maturin build --manifest-path "$1/Cargo.toml" "${flags[@]}"
     python3 -m zipfile -e "$work/$1"/*.whl "$work/$1/files"

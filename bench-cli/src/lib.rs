@@ -26,7 +26,6 @@
 //! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
 //! | [`bench_sweep`] | many runs, measured: specs, backends, records, statistics, tuning, shards |
 //! | [`bench_report`] | plots and reports of sweeps |
-//! | `bench_allocator` | the allocator of the program, which the library does not link |
 //! | this crate | the command line ([`cli`]), and the library |
 //!
 //! # Glossary

@@ -2,7 +2,10 @@
 
 use std::process::ExitCode;
 
-use bench_allocator as _;
+/// A simulated run allocates and frees thousands of messages. With glibc's allocator, a sweep of 400 runs of
+/// the bundled node takes 1.17 times as long.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     bench_cli::cli::run()

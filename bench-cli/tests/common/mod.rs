@@ -2,6 +2,7 @@
 
 pub mod browser;
 pub mod built;
+pub mod disk;
 mod once;
 pub mod scripts;
 mod skip;
@@ -156,6 +157,11 @@ impl Place {
     /// Creates a place whose commands draw no plots.
     pub fn new() -> Place {
         Place(tempfile::tempdir().unwrap(), Plots::Skipped)
+    }
+
+    /// Like [`Place::new`], on a real disk.
+    pub fn on_disk() -> Place {
+        Place(disk::folder_on_disk(), Plots::Skipped)
     }
 
     pub fn with_plots() -> Place {

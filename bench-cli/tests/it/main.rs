@@ -55,5 +55,6 @@ mod under_maelstrom;
 #[cfg(simulated)]
 mod versions;
 
-// Some tests sweep thousands of runs in this process.
-use bench_allocator as _;
+/// As in the program, since some tests sweep thousands of runs in this process.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

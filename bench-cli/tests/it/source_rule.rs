@@ -24,7 +24,7 @@ fn shell(place: &Place, script: &str) -> String {
 const LISTING: &str = "find . | sort; find . -type f -exec cksum {} + | sort; find . -newer ../stamp";
 
 fn lay_out(layout: &str) -> Place {
-    let place = Place::new();
+    let place = Place::on_disk();
     std::fs::create_dir_all(place.path("home/code/app")).unwrap();
     shell(
         &place,

@@ -8,11 +8,12 @@ mod list;
 mod memory;
 mod pool;
 mod summary;
+mod verdict;
 
 use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use clap::Parser;
@@ -22,9 +23,6 @@ use self::list::Suite;
 
 /// Many tests sleep, so each core gets several.
 const TESTS_PER_CORE: usize = 4;
-
-/// Only tests with one of these words in their name rasterise their figures. All others still lay them out as SVG.
-const ABOUT_PICTURES: [&str; 5] = ["bench-report/", "plot::", "compare::", "make_sweep", "writes_rows_plots"];
 
 /// The names of the tests that start first, one on each line.
 const SLOWEST_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/slowest.txt");
@@ -43,6 +41,9 @@ struct Flags {
     /// Store which tests were slowest, so that they start first from now on
     #[arg(long, conflicts_with = "only")]
     record: bool,
+    /// End a test that has run for this many seconds
+    #[arg(long, default_value_t = 900)]
+    timeout: u64,
     /// The `cargo test` command that selects the packages and targets
     #[arg(last = true, required = true)]
     cargo_test: Vec<String>,
@@ -67,22 +68,18 @@ fn main() -> anyhow::Result<ExitCode> {
     let in_memory = memory::folder();
     for test in &mut suite.tests {
         environment.apply(&mut test.command);
-        if !memory::needs_disk(&test.name) {
-            test.command.envs(in_memory.as_ref().map(|folder| ("TMPDIR", folder.path())));
-        }
-        if !ABOUT_PICTURES.iter().any(|word| test.name.contains(word)) {
-            test.command.env("BENCH_CLI_NO_PIXELS", "1");
-        }
+        test.command.envs(in_memory.as_ref().map(|folder| ("TMPDIR", folder.path())));
         // Every figure is then checked for labels that cover others, also one that a script draws.
         test.command.env("BENCH_CLI_STRICT_PLOTS", "1");
     }
 
     let began = Instant::now();
     let width = TESTS_PER_CORE * std::thread::available_parallelism()?.get();
-    let outcomes = pool::run(suite.tests, width)?;
+    let outcomes = pool::run(suite.tests, width, Duration::from_secs(flags.timeout))?;
     print!("{}", summary::render(&outcomes, suite.ignored, began.elapsed()));
     if flags.record {
         fs::write(SLOWEST_FILE, summary::slowest_names(&outcomes))?;
     }
-    Ok(if outcomes.iter().all(|outcome| outcome.has_passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    let has_failed = outcomes.iter().any(|outcome| outcome.verdict.is_failure());
+    Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }

@@ -1,4 +1,6 @@
 //! Keeps the tests' temporary files in memory. On a disk, creating and syncing them takes a tenth of the time.
+//!
+//! A test about what a real file system does takes its folder from `tests/common/disk.rs` instead.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -10,9 +12,6 @@ const MEMORY: &str = "/dev/shm";
 
 /// A container often has only 64 MB there.
 const MIN_FREE_BYTES: u64 = 2 << 30;
-
-/// Tests with one of these words in their name are about what a real file system does.
-const ON_DISK: [&str; 4] = ["simtime/", "power", "disk", "source_rule::"];
 
 /// Creates a folder in `/dev/shm`, unless `TMPDIR` is set, or that file system is too small or mounted `noexec`.
 pub fn folder() -> Option<TempDir> {
@@ -26,8 +25,4 @@ pub fn folder() -> Option<TempDir> {
     // As in /tmp, since some tests run as another user.
     fs::set_permissions(&folder, Permissions::from_mode(0o1777)).ok()?;
     Some(folder)
-}
-
-pub fn needs_disk(test: &str) -> bool {
-    ON_DISK.iter().any(|word| test.contains(word))
 }

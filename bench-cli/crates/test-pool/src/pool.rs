@@ -1,23 +1,29 @@
-//! Keeps a number of tests running until all have ended.
+//! Keeps a number of tests running until all have ended, and ends those that hang.
 
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{Read as _, Seek as _};
+use std::os::unix::process::CommandExt as _;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike as _;
-use rustix::process::{Pid, WaitOptions, wait};
+use rustix::process::{Pid, Signal, WaitOptions, kill_process_group, wait};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
 
 use crate::list::Test;
+use crate::verdict::Verdict;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A test that has ended.
 #[derive(Default)]
 pub struct Outcome {
     pub name: String,
-    pub has_passed: bool,
+    pub verdict: Verdict,
     /// Its stdout and stderr.
     pub output: String,
     pub elapsed: Duration,
@@ -25,58 +31,98 @@ pub struct Outcome {
     pub processor_time: Duration,
 }
 
+/// A test that leads a process group, so that it can be ended with all that it has started.
 struct Running {
     name: String,
     /// Unlike a pipe, a file needs no reader, and a leftover child cannot keep the pool waiting.
     output: File,
     began: Instant,
+    has_timed_out: bool,
 }
 
-/// Runs `tests` in their order, `width` at a time, and prints a line for each.
-pub fn run(tests: Vec<Test>, width: usize) -> anyhow::Result<Vec<Outcome>> {
+/// Runs `tests` in their order, `width` at a time and each for at most `timeout`, and prints a line for each.
+pub fn run(tests: Vec<Test>, width: usize, timeout: Duration) -> anyhow::Result<Vec<Outcome>> {
+    // A terminal sends these only to the pool's own group.
+    let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP])?;
     let total = tests.len();
     let mut waiting = tests.into_iter();
     let mut running = HashMap::new();
     let mut outcomes = Vec::new();
     while outcomes.len() < total {
+        if signals.pending().next().is_some() {
+            bail!("interrupted during:{}", terminate_all(&running));
+        }
         for test in waiting.by_ref().take(width - running.len()) {
             let (pid, started) = start(test)?;
             running.insert(pid, started);
         }
-        let Some(outcome) = await_any(&mut running)? else { continue };
-        let verdict = if outcome.has_passed { "ok" } else { "FAILED" };
-        let seconds = outcome.processor_time.as_secs_f64();
-        println!("{:4}/{total} {verdict:6} {seconds:5.1} s  {}", outcomes.len() + 1, outcome.name);
-        if !outcome.has_passed {
-            println!("{}", outcome.output);
+        kill_overdue(&mut running, timeout);
+        match collect_one(&mut running)? {
+            Some(outcome) => {
+                print_outcome(&outcome, outcomes.len() + 1, total);
+                outcomes.push(outcome);
+            }
+            None => std::thread::sleep(POLL_INTERVAL),
         }
-        outcomes.push(outcome);
     }
     Ok(outcomes)
 }
 
 fn start(Test { name, mut command }: Test) -> anyhow::Result<(Pid, Running)> {
     let output = tempfile::tempfile()?;
-    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
+    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?).process_group(0);
     let child = command.spawn().with_context(|| format!("cannot start {name}"))?;
-    Ok((Pid::from_child(&child), Running { name, output, began: Instant::now() }))
+    Ok((Pid::from_child(&child), Running { name, output, began: Instant::now(), has_timed_out: false }))
 }
 
-/// Waits for a child to end. Returns `None` if that was no test.
-fn await_any(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Outcome>> {
+/// Returns the names of the tests, each on a new line.
+fn terminate_all(running: &HashMap<Pid, Running>) -> String {
+    let mut names = String::new();
+    for (group, test) in running {
+        // It may have just ended.
+        let _ = kill_process_group(*group, Signal::TERM);
+        names += &format!("\n  {}", test.name);
+    }
+    names
+}
+
+fn kill_overdue(running: &mut HashMap<Pid, Running>, timeout: Duration) {
+    for (group, test) in running {
+        if !test.has_timed_out && test.began.elapsed() > timeout {
+            test.has_timed_out = kill_process_group(*group, Signal::KILL).is_ok();
+        }
+    }
+}
+
+/// Returns the outcome of a test that has ended, without waiting for one.
+fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Outcome>> {
     let before = processor_time_of_ended_children()?;
-    let (pid, status) = wait(WaitOptions::empty())?.context("no test is running")?;
+    let Some((pid, status)) = wait(WaitOptions::NOHANG)? else { return Ok(None) };
     let Some(mut test) = running.remove(&pid) else { return Ok(None) };
-    let mut output = Vec::new();
+    let mut bytes = Vec::new();
     test.output.rewind()?;
-    test.output.read_to_end(&mut output)?;
+    test.output.read_to_end(&mut bytes)?;
+    let output = String::from_utf8_lossy(&bytes).into_owned();
+    let verdict = if test.has_timed_out {
+        Verdict::TimedOut
+    } else {
+        Verdict::from_exit(status.exit_status() == Some(0), &output)
+    };
     Ok(Some(Outcome {
         name: test.name,
-        has_passed: status.exit_status() == Some(0),
-        output: String::from_utf8_lossy(&output).into_owned(),
+        verdict,
+        output,
         elapsed: test.began.elapsed(),
         processor_time: processor_time_of_ended_children()? - before,
     }))
+}
+
+fn print_outcome(outcome: &Outcome, number: usize, total: usize) {
+    let seconds = outcome.processor_time.as_secs_f64();
+    println!("{number:4}/{total} {:7} {seconds:5.1} s  {}", outcome.verdict.word(), outcome.name);
+    if outcome.verdict.is_failure() {
+        println!("{}", outcome.output);
+    }
 }
 
 fn processor_time_of_ended_children() -> anyhow::Result<Duration> {
@@ -90,16 +136,28 @@ mod tests {
 
     use super::*;
 
+    fn shell(script: &str) -> Test {
+        let mut command = Command::new("sh");
+        command.args(["-c", script]);
+        Test { name: script.to_owned(), command }
+    }
+
+    /// One test for all cases, since a pool collects every child of its process.
     #[test]
-    fn only_exit_status_zero_passes_and_a_failure_stops_no_other_test() {
-        let tests = ["echo wrong >&2; exit 1", "kill -KILL $$", "echo right"].map(|script| {
-            let mut command = Command::new("sh");
-            command.args(["-c", script]);
-            Test { name: script.to_owned(), command }
-        });
-        let outcomes = run(tests.into(), 1).unwrap();
+    fn only_exit_status_zero_passes_and_neither_a_failure_nor_a_hang_stops_another_test() {
+        let tests = ["echo wrong >&2; exit 1", "kill -KILL $$", "echo right"].map(shell);
+        let outcomes = run(tests.into(), 1, Duration::MAX).unwrap();
         let seen: Vec<_> =
-            outcomes.iter().map(|outcome| (outcome.has_passed, outcome.output.trim())).collect();
-        assert_eq!(seen, [(false, "wrong"), (false, ""), (true, "right")]);
+            outcomes.iter().map(|outcome| (outcome.verdict.word(), outcome.output.trim())).collect();
+        assert_eq!(seen, [("FAILED", "wrong"), ("FAILED", ""), ("ok", "right")]);
+
+        // The pipe closes only when the child of each test has ended too.
+        let (mut reader, writer) = std::io::pipe().unwrap();
+        rustix::io::fcntl_setfd(&writer, rustix::io::FdFlags::empty()).unwrap();
+        let tests = ["sleep 3600 & wait", "trap '' TERM; sleep 3600"].map(shell);
+        let outcomes = run(tests.into(), 1, Duration::from_millis(100)).unwrap();
+        drop(writer);
+        assert_eq!(reader.read(&mut [0]).unwrap(), 0);
+        assert_eq!(Vec::from_iter(outcomes.iter().map(|outcome| outcome.verdict.word())), ["TIMEOUT"; 2]);
     }
 }

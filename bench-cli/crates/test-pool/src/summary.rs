@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::pool::Outcome;
+use crate::verdict::Verdict;
 
 const MAX_SHOWN: usize = 10;
 /// The other tests are so short that their order does not matter.
@@ -14,11 +15,13 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
     let mut text = slowest(outcomes);
     let mut skipped: BTreeMap<&str, Vec<&Outcome>> = BTreeMap::new();
     let mut failed = Vec::new();
+    let mut timed_out = Vec::new();
     for outcome in outcomes {
-        if !outcome.has_passed {
-            failed.push(outcome);
-        } else if let Some(tool) = missing_tool(outcome) {
-            skipped.entry(tool).or_default().push(outcome);
+        match &outcome.verdict {
+            Verdict::Passed => {}
+            Verdict::Skipped(tool) => skipped.entry(tool).or_default().push(outcome),
+            Verdict::Failed => failed.push(outcome),
+            Verdict::TimedOut => timed_out.push(outcome),
         }
     }
     for (tool, tests) in &skipped {
@@ -27,8 +30,12 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
     if !failed.is_empty() {
         text += &section("Failed", &failed);
     }
+    if !timed_out.is_empty() {
+        text += &section("Ended at the timeout, which POOL_FLAGS='--timeout SECONDS' sets", &timed_out);
+    }
+    let failed = failed.len() + timed_out.len();
     let skipped: usize = skipped.values().map(Vec::len).sum();
-    let passed = outcomes.len() - failed.len() - skipped;
+    let passed = outcomes.len() - failed - skipped;
     let seconds = elapsed.as_secs();
     let processor_time: Duration = outcomes.iter().map(|outcome| outcome.processor_time).sum();
     text += &format!(
@@ -37,7 +44,7 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
         seconds % 60,
         processor_time.as_secs()
     );
-    text + &format!("{passed} passed, {} failed, {skipped} skipped\n", failed.len())
+    text + &format!("{passed} passed, {failed} failed, {skipped} skipped\n")
 }
 
 /// Lists the tests that took longest, one on each line.
@@ -62,27 +69,24 @@ fn section(heading: &str, outcomes: &[&Outcome]) -> String {
     format!("\n{heading}:\n{names}")
 }
 
-/// Reads the line that `tests/common/skip.rs` prints. To its test binary, a skipped test has passed.
-fn missing_tool(outcome: &Outcome) -> Option<&str> {
-    outcome
-        .output
-        .lines()
-        .find_map(|line| Some(line.split_once("skipped ")?.1.split_once(", which needs ")?.1))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_skipped_test_has_not_passed_and_a_failed_one_is_not_skipped() {
-        const SKIPS: &str = "test x ... skipped x, which needs Go\n";
+    fn each_test_that_has_not_passed_is_named_and_counted() {
+        let skipped = Verdict::Skipped("Go".to_owned());
         let outcomes =
-            [("a", true, ""), ("b", true, SKIPS), ("c", false, SKIPS)].map(|(name, has_passed, output)| {
-                Outcome { name: name.to_owned(), has_passed, output: output.to_owned(), ..Outcome::default() }
-            });
+            [("a", Verdict::Passed), ("b", skipped), ("c", Verdict::Failed), ("d", Verdict::TimedOut)]
+                .map(|(name, verdict)| Outcome { name: name.to_owned(), verdict, ..Outcome::default() });
         let text = render(&outcomes, 0, Duration::ZERO);
-        assert!(text.contains("Skipped for lack of Go:\n  b\n\nFailed:\n  c\n"), "{text}");
-        assert!(text.ends_with("\n1 passed, 1 failed, 1 skipped\n"), "{text}");
+        assert!(
+            text.contains("Skipped for lack of Go:\n  b\n\nFailed:\n  c\n\nEnded at the timeout"),
+            "{text}"
+        );
+        assert!(
+            text.contains("sets:\n  d\n") && text.ends_with("\n1 passed, 2 failed, 1 skipped\n"),
+            "{text}"
+        );
     }
 }

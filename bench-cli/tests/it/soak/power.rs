@@ -4,6 +4,7 @@
 use std::fs;
 
 use super::search::{run, soak};
+use crate::common::disk::folder_on_disk;
 use crate::common::tool::{Tool, has};
 use crate::common::{built_node, fixture_node};
 
@@ -13,7 +14,7 @@ fn replay(mode: &str, outage: &str) -> (String, i32) {
 }
 
 fn replay_with(node: &str, arguments: &str, outage: &str) -> (String, i32) {
-    let (folder, node) = (tempfile::tempdir().unwrap(), fixture_node(&format!("workloads/{node}")));
+    let (folder, node) = (folder_on_disk(), fixture_node(&format!("workloads/{node}")));
     let requests = "0ms client 0 generate\n".repeat(3) + &"3s client 0 generate\n".repeat(3);
     let flags = "test -w unique-ids --node-count 1 --concurrency 1 --seed 1 --no-plots";
     fs::write(folder.path().join("plan"), format!("{flags}\n{requests}{outage} for 1ms\n")).unwrap();
@@ -117,7 +118,7 @@ fn a_power_loss_in_mid_write_waits_for_a_write_that_can_tear() {
 
 #[test]
 fn the_bundled_node_needs_fsync_to_survive_power_loss() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = folder_on_disk();
     let flags = "-w broadcast --node-count 1 --nemesis power --rate 20 --runs 24 --shrink-runs 20";
     let (text, status) = soak(&built_node(), flags, folder.path());
     assert!(status == 1 && text.contains("power off") && text.contains("lost power at"), "{text}");

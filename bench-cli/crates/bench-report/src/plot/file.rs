@@ -6,10 +6,13 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use anyhow::{Context as _, anyhow, ensure};
+use krilla::Document;
+use krilla::geom::Size;
+use krilla::page::PageSettings;
+use krilla_svg::{SurfaceExt as _, SvgSettings};
 use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::fontdb::{Database, Source};
 use resvg::usvg::{Options, Tree};
-use svg2pdf::{ConversionOptions, PageOptions};
 
 use super::canvas::{has_glyph, without_notes};
 use super::style::{BOLD, FAMILY, REGULAR};
@@ -96,21 +99,13 @@ impl Format {
     }
 }
 
-/// SVG pixels per inch.
-const SVG_DPI: f32 = 96.0;
 /// PNG pixels per SVG pixel in a plot for a screen.
 const SCREEN_SCALE: f32 = 2.0;
-/// PNG pixels per SVG pixel in a plot for a paper, which has 600 dpi.
-const PRINT_SCALE: f32 = 600.0 / SVG_DPI;
-
-/// With this variable, each PNG has one pixel. It is for tests that never look at the pictures of their commands.
-const NO_PIXELS_VARIABLE: &str = "BENCH_CLI_NO_PIXELS";
+/// PNG pixels per SVG pixel in a plot for a paper: 600 dpi, where SVG has 96.
+const PRINT_SCALE: f32 = 600.0 / 96.0;
 
 /// Rasterises the plot, at print resolution if its size is in millimetres.
 fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
-    if std::env::var_os(NO_PIXELS_VARIABLE).is_some() {
-        return Ok(Pixmap::new(1, 1).expect("one pixel is a valid size").encode_png()?);
-    }
     let tree = parse(svg)?;
     let scale = if svg.split('>').next().is_some_and(|root| root.contains("mm\"")) {
         PRINT_SCALE
@@ -138,8 +133,6 @@ fn encode_opaque(pixels: &Pixmap) -> Result<Vec<u8>, png::EncodingError> {
     encoder.set_color(png::ColorType::Rgba);
     // Filters do not pay on areas of one colour.
     encoder.set_filter(png::Filter::NoFilter);
-    // At the default level, compression is a tenth of a quick sweep, and the files are only a sixth smaller.
-    encoder.set_deflate_compression(png::DeflateCompression::Level(2));
     let mut writer = encoder.write_header()?;
     writer.write_image_data(pixels.data())?;
     writer.finish()?;
@@ -163,10 +156,21 @@ static FONTS: LazyLock<Arc<Database>> = LazyLock::new(|| {
     Arc::new(fonts)
 });
 
+/// An inch has 72 points and 96 SVG pixels.
+const POINTS_PER_PIXEL: f32 = 72.0 / 96.0;
+
 /// Converts the plot to a one-page PDF of the same size, with searchable text.
 fn pdf(svg: &str) -> anyhow::Result<Vec<u8>> {
-    svg2pdf::to_pdf(&parse(svg)?, ConversionOptions::default(), PageOptions { dpi: SVG_DPI })
-        .map_err(|error| anyhow!("the plot cannot be written as PDF: {error}"))
+    let tree = parse(svg)?;
+    let size = Size::from_wh(tree.size().width() * POINTS_PER_PIXEL, tree.size().height() * POINTS_PER_PIXEL);
+    let size = size.context("the plot has no size")?;
+    let mut document = Document::new();
+    let mut page = document.start_page_with(PageSettings::new(size));
+    let mut surface = page.surface();
+    surface.draw_svg(&tree, size, SvgSettings::default()).context("the plot cannot be drawn as PDF")?;
+    surface.finish();
+    page.finish();
+    document.finish().map_err(|error| anyhow!("the plot cannot be written as PDF: {error:?}"))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::canvas::Position;
 
-/// If this is set, a figure with such a text panics. The tests set it for the commands that they start.
+/// With the feature `test-support` and this variable, a figure with such a text panics.
 const STRICT_VARIABLE: &str = "BENCH_CLI_STRICT_PLOTS";
 
 /// A rectangle in pixels.
@@ -50,7 +50,7 @@ pub(super) struct Mark {
 
 /// Panics in tests if one of `marks` covers a text, or a text is not within `page`.
 pub(super) fn assert_legible(marks: &[Mark], page: Rect) {
-    if cfg!(test) || std::env::var_os(STRICT_VARIABLE).is_some() {
+    if cfg!(test) || cfg!(feature = "test-support") && std::env::var_os(STRICT_VARIABLE).is_some() {
         let faults = faults(marks, page);
         assert!(faults.is_empty(), "{}", faults.join("\n"));
     }

@@ -20,7 +20,8 @@ impl Folder {
     fn new() -> Folder {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
         let name = format!("simtime-disk-{}-{}", process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let root = std::env::temp_dir().join(name);
+        // The folder for temporary files may be in memory, and this one is on a real disk.
+        let root = PathBuf::from("/var/tmp").join(name);
         fs::create_dir(&root).expect("a folder");
         Folder(Disk::new(root.canonicalize().expect("a path")))
     }
