@@ -1,4 +1,5 @@
-//! A reimplementation of Maelstrom's test run: network, clients, nemesis, services, workloads and checkers.
+//! The harness: what happens in a run, as Maelstrom conducts it, without I/O or a clock. It has the network, clients,
+//! nemesis, services, workloads and checkers.
 //!
 //! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
 //! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.

@@ -1,4 +1,4 @@
-//! Joins the harness and the `node` crate's state machines, in simulated time.
+//! A cluster of the bundled node, simulated without processes: the harness joined to the `node` crate's state machines.
 //!
 //! Network, workload, faults, history and checks come from the harness, which the embedded runner drives as
 //! well. Only the clock and the way to reach a node differ. Time jumps from one deadline to the next, so a

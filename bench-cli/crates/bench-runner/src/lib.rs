@@ -1,7 +1,6 @@
-//! Executes one run of a node's processes, in simulated or real time, and stores, judges and explains it.
+//! The runner: one run of real programs, from starting their processes to storing, judging and explaining it.
 //!
-//! This crate has what runs for each message, and is compiled with optimisation. `bench-test` decides which runs to make,
-//! and re-exports these modules.
+//! What happens in a run is decided by `bench-harness`. Which runs to make is decided by `bench-test` and `bench-sweep`.
 //!
 //! ```text
 //! TestConfig ─► runner ⇄ harness ─► store ─► judge ─► explain, causes, run.html
@@ -13,7 +12,7 @@
 //!
 //! A module imports only from the layers listed before its own.
 //!
-//! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
+//! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`shrink`], [`signals`], [`system`] (what differs between Linux and macOS),
 //!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`, `copies`,
 //!    [`stack_trace`] and `error_line` (the error in a node's stderr)
 //! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
@@ -23,11 +22,13 @@
 //! 6. [`explain`] (turns anomalies and logs into text), `routes` and `causes` (what the messages show)
 //! 7. [`judge`] (the findings of a run, and which commands they fail), [`page`] (`run.html`)
 //! 8. [`runner`] (the event loop of one run)
+//! 9. [`challenge`] (settings and limits of Gossip Glomers)
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 #[doc(hidden)]
 pub mod causes;
+pub mod challenge;
 mod compat;
 pub mod config;
 #[doc(hidden)]
@@ -53,6 +54,7 @@ pub mod quote;
 #[doc(hidden)]
 pub mod routes;
 pub mod runner;
+pub mod shrink;
 pub mod signals;
 pub mod spacing;
 pub mod stack_trace;

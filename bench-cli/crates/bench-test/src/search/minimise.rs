@@ -10,8 +10,8 @@ use bench_harness::settings::{Latency, LatencyDistribution, MessageFaults, Noise
 use super::candidate::Candidate;
 use super::explorer::Session;
 use super::focus::disturbances;
-use super::shrink::reduce;
 use super::{FailedTrial, SearchStage, Trial, simplify};
+use bench_runner::shrink::reduce;
 
 /// The number of seeds to try for each simplified trial, in each pass. The first pass uses few seeds, to
 /// quickly remove settings that have no effect on the failure.

@@ -1,0 +1,374 @@
+//! Finds the batch timeout among a node's durations: doubles each in a short run, and sees which one matters most.
+//! If values wait in the nodes, but for none of the doubled ones, it also shortens each.
+
+mod trials;
+
+use anyhow::{bail, ensure};
+use bench_harness::settings::{NodeCommand, Settings};
+use bench_runner::error::RunError;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::options::template::BATCH_TIMEOUT;
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use bench_runner::signals::CaughtSignals;
+
+use self::trials::{Comparison, Cost, Trial, fastest_clock};
+use super::constant::{Constant, Form};
+use super::tokens::{Kind, Language, Token, tokens};
+use super::vary::Varied;
+use super::{Source, Values};
+
+/// Each costs a build and a run.
+const MAX_CANDIDATES: usize = 16;
+/// Smaller effects, as logarithms of ratios, are within what a shifted timer causes by chance.
+const MIN_EFFECT: f64 = 0.1;
+/// The same for the variable, which is multiplied by 8.
+const MIN_EFFECT_OF_VARIABLE: f64 = 3.0 * MIN_EFFECT;
+
+/// A constant that also adds latency is more likely to batch than to retry, so its saving counts this many times.
+const WEIGHT_WITH_LATENCY: f64 = 1.5;
+
+/// A runner-up with this share of the largest effect leaves the choice to the user.
+const TIE: f64 = 0.85;
+
+/// How the node will be run.
+pub struct Conditions<'a> {
+    pub settings: &'a Settings,
+    /// Its program is ignored.
+    pub node: &'a NodeCommand,
+    /// The values of the other parameters.
+    pub values: &'a Values,
+}
+
+/// What the parameter `batch_timeout` is for a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Timer {
+    /// A constant, or the variable.
+    #[default]
+    Batch,
+    None,
+}
+
+/// The result of the search for a node's batch timeout.
+#[derive(Default)]
+pub struct Found {
+    pub timer: Timer,
+    /// For the user. Without a timer, they are the evidence.
+    pub notes: Vec<String>,
+    /// Whether runs have shown that values wait for the timer.
+    pub delays_values: bool,
+}
+
+impl Found {
+    fn batch_timer(notes: Vec<String>) -> Found {
+        Found { timer: Timer::Batch, notes, delays_values: false }
+    }
+
+    fn no_timer(evidence: &str) -> Found {
+        Found {
+            timer: Timer::None,
+            notes: vec![format!("no batch timeout: {evidence}")],
+            delays_values: false,
+        }
+    }
+
+    /// Returns the error of a command that needs a timeout.
+    pub fn refusal(&self) -> UsageError {
+        UsageError::new(format!(
+            "{}\nTo batch its messages from outside, add --batcher. If it has a timer, name that with --vary FILE:LINE:ms",
+            self.notes.join("\n")
+        ))
+    }
+}
+
+/// The change of the [`Cost`] when a constant gets longer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Effect<'a> {
+    pub constant: &'a Constant,
+    change: Cost,
+}
+
+/// What the trials have shown.
+#[derive(Default)]
+struct Experiment<'a> {
+    /// The effects that are more than noise, the batch timeout's first. Empty if the node reads the variable.
+    effects: Vec<Effect<'a>>,
+    /// A note on a constant that could not be tried.
+    untried: Option<String>,
+}
+
+impl Effect<'_> {
+    fn size(&self) -> f64 {
+        self.change.size()
+    }
+
+    fn saving(&self) -> f64 {
+        -self.change.messages
+    }
+
+    fn adds_latency(&self) -> bool {
+        self.change.latency >= MIN_EFFECT
+    }
+
+    fn weighted_saving(&self) -> f64 {
+        if self.adds_latency() { WEIGHT_WITH_LATENCY * self.saving() } else { self.saving() }
+    }
+
+    /// Returns whether nothing in the trials tells this constant from the `best` one.
+    fn is_tied_with(&self, best: &Effect<'_>) -> bool {
+        let saves_as_much = best.saving() < MIN_EFFECT || self.saving() >= TIE * best.saving();
+        self.adds_latency() == best.adds_latency() && self.size() >= TIE * best.size() && saves_as_much
+    }
+
+    pub fn describe(&self) -> String {
+        let percent = |change: f64| format!("{:+.0} %", 100.0 * change.exp_m1());
+        format!(
+            "if longer: msgs/op {}, latency {}",
+            percent(self.change.messages),
+            percent(self.change.latency)
+        )
+    }
+}
+
+/// How much may be done to find the batch timeout.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effort {
+    Experiment,
+    /// Nothing is built or run: in a dry run, or if an earlier command has found no constant.
+    ReadOnly,
+}
+
+impl Source {
+    /// Varies the constant that is the batch timeout, unless the node reads that from its environment, or has none.
+    pub fn find_timeout(&mut self, conditions: &Conditions<'_>, effort: Effort) -> anyhow::Result<Found> {
+        let (mut found, varied) = match (effort, &self.candidates()[..]) {
+            (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => {
+                (Found::batch_timer(Vec::new()), None)
+            }
+            (_, []) => (Found::no_timer("the source has no constant that could be one"), None),
+            (Effort::ReadOnly, all) => {
+                let note =
+                    format!("the batch timeout would be found among:{}", self.list(BATCH_TIMEOUT, all));
+                (Found::batch_timer(vec![note]), None)
+            }
+            (Effort::Experiment, _) => {
+                let caught = CaughtSignals::catch()?;
+                let found = self.find_by_experiment(conditions);
+                // Ctrl-C also ends the compilers, whose errors then say nothing about the source.
+                if let Some(signal) = caught.arrived() {
+                    bail!(RunError::Interrupted(signal));
+                }
+                found?
+            }
+        };
+        self.varied.extend(varied);
+        if found.timer == Timer::None {
+            found.notes.extend(self.possible_timers());
+        }
+        Ok(found)
+    }
+
+    /// Lists numbers whose unit is unknown, on lines that may start a timer.
+    fn possible_timers(&self) -> Option<String> {
+        const WORDS: [&str; 8] =
+            ["sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay"];
+        let is_possible = |constant: &&Constant| {
+            matches!(constant.form, Form::Number { value, unit: None, .. } if value > 0.0)
+                && WORDS.iter().any(|word| self.code(constant, None).to_lowercase().contains(word))
+        };
+        let possible: Vec<&Constant> = self.constants.iter().filter(is_possible).take(6).collect();
+        let list = self.list(BATCH_TIMEOUT, &possible);
+        (!list.is_empty()).then(|| {
+            format!("if one of these numbers is its timer, add that flag, followed by :ms or :s{list}")
+        })
+    }
+
+    fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {
+        let Experiment { effects, untried } = self.experiment(conditions)?;
+        let Some((best, others)) = effects.split_first() else {
+            if self.mentions_variable() {
+                return Ok((Found::batch_timer(Vec::new()), None));
+            }
+            let mut found =
+                Found::no_timer("doubling none of the node's durations changes its messages or its latency");
+            found.notes.extend(untried);
+            return Ok((found, None));
+        };
+        // In real time, the timers of each launch have other phases, which can move a short run's latency by a quarter.
+        let is_beyond_noise = |other: &&Effect<'_>| {
+            fastest_clock() == ClockKind::Simulated || other.saving() >= 2.0 * MIN_EFFECT
+        };
+        let notes = others
+            .iter()
+            .filter(is_beyond_noise)
+            .map(|other| format!("also matters: --vary {}", self.described(other)))
+            .collect();
+        Ok((
+            Found { timer: Timer::Batch, notes, delays_values: best.adds_latency() },
+            Some(self.as_timeout(best.constant)?),
+        ))
+    }
+
+    fn described(&self, effect: &Effect<'_>) -> String {
+        let place = self.vary(&Varied::new(BATCH_TIMEOUT, effect.constant, None));
+        format!("{place}  {} ({})", self.code(effect.constant, None), effect.describe())
+    }
+
+    fn as_timeout(&self, constant: &Constant) -> anyhow::Result<Varied> {
+        let varied = Varied::new(BATCH_TIMEOUT, constant, None);
+        if constant.ms().is_none() {
+            let vary = self.vary(&varied);
+            bail!(UsageError::new(format!(
+                "the batch timeout is `{}`, but its unit is unknown; add --vary {vary}:ms or --vary {vary}:s",
+                self.code(constant, None)
+            )));
+        }
+        Ok(varied)
+    }
+
+    /// Says that the batch timeout is not varied, and how to vary it too. Returns `None` if the source has no duration.
+    pub fn fixed_timeout_note(&self) -> Option<String> {
+        const MAX_LISTED: usize = 4;
+        let candidates = self.candidates();
+        let listed = candidates.get(..MAX_LISTED).unwrap_or(&candidates);
+        (!listed.is_empty()).then(|| {
+            format!(
+                "note: with --param, the batch timeout stays as it is written; to vary it too, add its constant:{}",
+                self.list(BATCH_TIMEOUT, listed)
+            )
+        })
+    }
+
+    /// Returns whether the node may read its batch timeout from the environment.
+    pub fn mentions_variable(&self) -> bool {
+        self.files.iter().any(|file| mentions_variable(&file.searchable(), file.language))
+    }
+
+    /// Finds the timers that values wait for only if they are shorter than `wait_ms`. A batch that is full sooner hides them.
+    fn effects_of_shortening<'a>(
+        &self,
+        constants: &[&'a Constant],
+        wait_ms: u64,
+        conditions: &Conditions<'_>,
+        clock: ClockKind,
+    ) -> anyhow::Result<Vec<Effect<'a>>> {
+        const MAX_FACTOR: f64 = 0.25;
+        let mut trials = Vec::new();
+        for constant in constants {
+            let to_half_of_wait = constant.ms().map_or(MAX_FACTOR, |ms| wait_ms as f64 / 2.0 / ms);
+            trials.push(Trial::Scaled(constant, to_half_of_wait.min(MAX_FACTOR)));
+        }
+        let changes = self.compare(Trial::AsWritten, &trials, conditions, clock)?.changes;
+        let effects = constants
+            .iter()
+            .zip(changes)
+            .filter_map(|(constant, change)| Some(Effect { constant, change: change.ok()?.reversed() }));
+        Ok(ranked(effects.filter(Effect::adds_latency).collect(), clock))
+    }
+
+    /// Doubles each candidate, unless the node reads the variable. Fails if the user has to choose.
+    fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<Experiment<'_>> {
+        let all = self.candidates();
+        let ask = |why: &str, constants: &[&Constant]| {
+            UsageError::new(format!("{why}; name the batch timeout:{}", self.list(BATCH_TIMEOUT, constants)))
+        };
+        let clock = fastest_clock();
+        let is_mentioned = self.mentions_variable();
+        if is_mentioned {
+            // Far apart, since a node may not batch at all at the shorter one.
+            let changes =
+                self.compare(Trial::Variable(100), &[Trial::Variable(800)], conditions, clock)?.changes;
+            if changes[0].as_ref().ok().is_none_or(|change| change.size() >= MIN_EFFECT_OF_VARIABLE) {
+                return Ok(Experiment::default());
+            }
+        }
+        ensure!(all.len() <= MAX_CANDIDATES, ask("the node has too many durations to try each", &all));
+        let trials: Vec<Trial<'_>> = all.iter().map(|constant| Trial::Scaled(constant, 2.0)).collect();
+        let Comparison { changes, wait_ms } = self.compare(Trial::AsWritten, &trials, conditions, clock)?;
+        let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
+            Some(Effect { constant, change: *change.as_ref().ok()? })
+        };
+        let mut effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
+        if let Some(wait_ms) = wait_ms
+            && !effects.iter().any(Effect::adds_latency)
+        {
+            let shortened = self.effects_of_shortening(&all, wait_ms, conditions, clock)?;
+            if !shortened.is_empty() {
+                effects = shortened;
+            }
+        }
+        let untried = all.iter().zip(changes).find_map(|(constant, change)| {
+            Some(format!("`{}` could not be doubled: {:#}", self.code(constant, None), change.err()?))
+        });
+        if let Some(best) = effects.first() {
+            let tied: Vec<&Constant> = effects
+                .iter()
+                .filter(|other| other.is_tied_with(best))
+                .map(|effect| effect.constant)
+                .collect();
+            // Where latency is measured and does not rise, the choice costs nothing, so either constant will do.
+            let is_free = !best.adds_latency() && conditions.settings.workload.has_stable_latencies();
+            ensure!(
+                tied.len() == 1 || is_free,
+                ask(
+                    "several durations matter about equally (repeat --vary to give them the same values)",
+                    &tied
+                )
+            );
+        }
+        Ok(Experiment { effects, untried })
+    }
+}
+
+/// Drops the effects that may be noise, and sorts the others, the likeliest batch timeout first.
+fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
+    // In real time, each launch shifts the timers differently, even with one seed.
+    let least = if clock == ClockKind::Real { 2.0 * MIN_EFFECT } else { MIN_EFFECT };
+    effects.retain(|effect| effect.size() >= least);
+    if effects.iter().any(|effect| effect.saving() >= least) {
+        effects.sort_by(|a, b| b.weighted_saving().total_cmp(&a.weighted_saving()));
+    } else {
+        effects.sort_by(|a, b| b.size().total_cmp(&a.size()));
+    }
+    effects
+}
+
+/// Returns whether `code` names the variable where it may read it: in a string, as a field, or as a shell does.
+fn mentions_variable(code: &str, language: Language) -> bool {
+    if !code.contains(BATCH_TIMEOUT_VARIABLE) {
+        return false;
+    }
+    let is_string =
+        |token: &Token<'_>| token.kind == Kind::Text && token.text.contains(BATCH_TIMEOUT_VARIABLE);
+    let is_name = |token: &Token<'_>| token.text.trim_start_matches('$') == BATCH_TIMEOUT_VARIABLE;
+    // Shell and Perl read a variable by its bare name.
+    let has_bare_names = language == Language::Other(true, "#");
+    code.contains("process.env")
+        || code.contains(&format!("env.{BATCH_TIMEOUT_VARIABLE}"))
+        || tokens(code, language).iter().any(|token| is_string(token) || has_bare_names && is_name(token))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn the_variable_is_noticed_however_a_language_reads_it() {
+        for (file, code, is_mentioned) in [
+            ("a.sh", "exec node --wait $BATCH_TIMEOUT_MS", true),
+            ("a.sh", "exec node --wait ${BATCH_TIMEOUT_MS:-100}ms", true),
+            ("a.sh", "wait=$((2 * BATCH_TIMEOUT_MS))", true),
+            ("a.sh", "exec node --wait \"$BATCH_TIMEOUT_MS\"", true),
+            ("a.pl", "my $wait = $ENV{BATCH_TIMEOUT_MS};", true),
+            ("a.go", "wait := os.Getenv(\"BATCH_TIMEOUT_MS\")", true),
+            ("a.js", "const { BATCH_TIMEOUT_MS } = process.env", true),
+            ("a.sh", "# It ignores $BATCH_TIMEOUT_MS.\nexec node", false),
+            ("a.py", "BATCH_TIMEOUT_MS = 100", false),
+            ("a.js", "const port = process.env.PORT", false),
+        ] {
+            let language = Language::from_path(Path::new(file)).unwrap();
+            assert_eq!(mentions_variable(code, language), is_mentioned, "{code}");
+        }
+    }
+}

@@ -1,0 +1,332 @@
+//! A user's folder becomes a program for each value of its constants, and a patch: the flag `--source`.
+//!
+//! Its items are public for the other crates of bench-cli, and may change in any release.
+//!
+//! ```text
+//! folder ─► project ─► snapshot ─► constants ─► --vary or the experiment ─► edits ─► copy ─► toolchain ─► program
+//!                          └─► provenance
+//! ```
+//!
+//! The rule: **a build in the copy equals a build in the user's folder after the patch.**
+
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
+mod builds;
+mod cache;
+mod commit;
+mod constant;
+mod copy;
+mod experiment;
+mod kinds;
+pub mod linux;
+mod other_files;
+mod project;
+mod provenance;
+pub mod rebuild;
+mod references;
+mod rest;
+mod snapshot;
+mod tokens;
+mod toolchain;
+mod tree;
+mod units;
+mod vary;
+
+use std::collections::HashSet;
+use std::ops::Range;
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Mutex, Once, OnceLock};
+
+use anyhow::Context as _;
+use bench_runner::errln;
+use bench_runner::options::shell;
+use bench_runner::options::template::{BATCH_TIMEOUT, EnvTemplate};
+use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_runner::options::value::Value;
+use bench_runner::signals;
+
+pub use self::cache::clean_up;
+pub use self::commit::Commit;
+use self::constant::Constant;
+pub use self::experiment::{Conditions, Effort, Found, Timer};
+use self::other_files::Survey;
+use self::project::Choice;
+use self::project::Project;
+pub use self::project::Purpose;
+pub use self::provenance::Provenance;
+use self::tokens::Language;
+use self::vary::Varied;
+pub use self::vary::{Anchor, Vary};
+
+/// The values of a configuration's parameters, by name.
+pub type Values = [(String, Value)];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Profile {
+    /// For measuring.
+    Release,
+    /// For finding bugs: with debug information and overflow checks.
+    Debug,
+}
+
+/// What the user has said about the source.
+#[derive(Clone, Copy, Debug)]
+pub struct Recipe<'a> {
+    pub path: &'a Path,
+    pub command: Option<&'a str>,
+    /// The program that `command` writes.
+    pub bin: Option<&'a Path>,
+}
+
+impl Recipe<'_> {
+    /// Returns the template of [`SOURCE_VARIABLE`]: the flags that build the node for one configuration.
+    pub fn variable(&self, varied: &[Vary]) -> EnvTemplate {
+        let mut words = vec!["--source".to_owned(), self.path.display().to_string()];
+        words.extend(self.command.into_iter().flat_map(|command| ["--build".to_owned(), command.to_owned()]));
+        words.extend(self.bin.into_iter().flat_map(|bin| ["--bin".to_owned(), bin.display().to_string()]));
+        words.extend(varied.iter().flat_map(|vary| ["--vary".to_owned(), vary.to_string()]));
+        let mut flags = shell::join(&words).replace('{', "{{").replace('}', "}}");
+        let mut seen = HashSet::new();
+        for name in varied.iter().map(|vary| &vary.parameter).filter(|name| seen.insert(*name)) {
+            flags += &if name == BATCH_TIMEOUT {
+                format!(" --batch-timeout {{{name}}}")
+            } else {
+                format!(" --param '{name}={{{name}}}'")
+            };
+        }
+        format!("{SOURCE_VARIABLE}={flags}").parse().expect("its braces are matched")
+    }
+}
+
+/// A node's source code, and the constants in it that are varied.
+#[derive(Debug)]
+pub struct Source {
+    project: Project,
+    profile: Profile,
+    files: Vec<File>,
+    constants: Vec<Constant>,
+    varied: Vec<Varied>,
+    /// The path of the program, if `--source` named a folder with several.
+    chosen: Option<PathBuf>,
+    command: Option<String>,
+    /// The folder of the builds, in the cache.
+    folder: PathBuf,
+    builds: Mutex<builds::Builds>,
+    /// The file that describes the sweep, which is no part of the node.
+    description: Option<PathBuf>,
+    /// Made on first use, since only sweeps need it.
+    survey: OnceLock<Survey>,
+    warning_of_newer_files: Once,
+    is_quiet: bool,
+}
+
+/// A file of the source, before and after its constants are edited.
+#[derive(Debug)]
+pub struct ChangedFile<'a> {
+    pub path: &'a Path,
+    pub old: &'a [u8],
+    pub new: Vec<u8>,
+}
+
+#[derive(Debug)]
+struct File {
+    path: PathBuf,
+    language: Language,
+    bytes: Vec<u8>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Edit {
+    file: usize,
+    span: Range<usize>,
+    text: String,
+}
+
+impl File {
+    fn new(path: PathBuf, bytes: Vec<u8>) -> Option<File> {
+        Some(File { language: Language::of(&path, &bytes)?, path, bytes })
+    }
+
+    fn searchable(&self) -> String {
+        tokens::searchable(&self.bytes)
+    }
+
+    fn edited(&self, edits: &[&Edit]) -> Vec<u8> {
+        let (mut bytes, mut edits) = (self.bytes.clone(), edits.to_vec());
+        edits.sort_by_key(|edit| edit.span.start);
+        edits.dedup_by_key(|edit| edit.span.start);
+        for edit in edits.into_iter().rev() {
+            bytes.splice(edit.span.clone(), edit.text.bytes());
+        }
+        bytes
+    }
+}
+
+impl Source {
+    /// Reads the source. No constant is varied yet.
+    pub fn open(
+        recipe: Recipe<'_>,
+        purpose: Purpose<'_>,
+        profile: Profile,
+        is_quiet: bool,
+    ) -> anyhow::Result<Source> {
+        signals::clean_up_before_exit(cache::clean_up_for_exit)?;
+        let folder = signals::interruptible(cache::claim)?;
+        let (project, choice) = signals::interruptible(|| Project::open(recipe, purpose))?;
+        if let Some(Choice { path, has_rivals }) = choice.as_ref().filter(|_| !is_quiet) {
+            let why = if *has_rivals { " (chosen by its name; --source names another)" } else { "" };
+            errln!("node: {}{why}", path.display());
+        } else if !is_quiet && matches!(profile, Profile::Release) {
+            errln!("node: {}, from {}", project.name, recipe.path.display());
+        }
+        let chosen = choice.filter(|choice| choice.has_rivals).map(|choice| choice.path);
+        let file = |path: &PathBuf| {
+            let bytes =
+                project.snapshot.bytes(path).with_context(|| format!("cannot read {}", path.display()))?;
+            Ok(File::new(path.clone(), bytes.to_vec()))
+        };
+        let files: Vec<File> =
+            project.code.iter().filter_map(|path| file(path).transpose()).collect::<anyhow::Result<_>>()?;
+        Ok(Source {
+            folder,
+            constants: constant::scan(&files),
+            command: recipe.command.map(str::to_owned),
+            varied: Vec::new(),
+            builds: Mutex::default(),
+            description: None,
+            survey: OnceLock::new(),
+            warning_of_newer_files: Once::new(),
+            project,
+            profile,
+            files,
+            chosen,
+            is_quiet,
+        })
+    }
+
+    /// Returns the value of `--source` that names this program alone, if the given one has several.
+    pub fn chosen(&self) -> Option<&Path> {
+        self.chosen.as_deref()
+    }
+
+    /// Returns the program's name.
+    pub fn name(&self) -> &str {
+        &self.project.name
+    }
+
+    /// Varies the constants of `--vary`, and for all other parameters those that a sweep has `stored`.
+    pub fn select(&mut self, typed: &[Vary], stored: &[Anchor]) -> anyhow::Result<()> {
+        let stored =
+            stored.iter().filter(|anchor| typed.iter().all(|vary| vary.parameter != anchor.parameter));
+        let varied =
+            typed.iter().map(|vary| self.find(vary)).chain(stored.map(|anchor| self.relocate(anchor)));
+        self.varied = varied.collect::<anyhow::Result<_>>().map_err(|error| UsageError::caused_by(&error))?;
+        Ok(())
+    }
+
+    /// Returns whether a constant is varied for `parameter`.
+    pub fn varies(&self, parameter: &str) -> bool {
+        self.varied.iter().any(|varied| varied.parameter == parameter)
+    }
+
+    /// Prints which constants are varied, and then the notes.
+    pub fn announce(&self, found: &Found) {
+        if self.is_quiet {
+            return;
+        }
+        for varied in &self.varied {
+            let vary = Vary::to_string(&self.vary(varied));
+            let place = vary.strip_prefix(&format!("{}=", varied.parameter)).unwrap_or(&vary);
+            errln!(
+                "{}: {place}  {}",
+                varied
+                    .parameter
+                    .replace(BATCH_TIMEOUT, if found.delays_values { "batch timeout" } else { "timer" }),
+                self.code(&varied.constant, None)
+            );
+        }
+        found.notes.iter().for_each(|note| errln!("{note}"));
+    }
+
+    /// Returns the flags that name the varied constants.
+    pub fn varied(&self) -> Vec<Vary> {
+        self.varied.iter().map(|varied| self.vary(varied)).collect()
+    }
+
+    /// Returns the batch timeout that the source has, in milliseconds, if a constant is varied for it.
+    pub fn own_timeout_ms(&self) -> Option<f64> {
+        self.varied.iter().find(|varied| varied.parameter == BATCH_TIMEOUT)?.constant.ms()
+    }
+
+    fn candidates(&self) -> Vec<&Constant> {
+        let is_free = |constant: &&Constant| {
+            self.varied.iter().all(|varied| {
+                (varied.constant.file, &varied.constant.span) != (constant.file, &constant.span)
+            })
+        };
+        self.constants.iter().filter(|constant| constant.is_candidate()).filter(is_free).collect()
+    }
+
+    /// Returns the edits for a configuration. A constant whose parameter has no value stays as it is.
+    fn edits(&self, values: &Values) -> anyhow::Result<Vec<Edit>> {
+        let mut edits = Vec::new();
+        for varied in &self.varied {
+            let Some((_, value)) = values.iter().find(|(name, _)| *name == varied.parameter) else {
+                continue;
+            };
+            let refused = |error| {
+                UsageError::new(format!(
+                    "cannot vary {} (`{}`): {error}",
+                    self.vary(varied),
+                    self.code(&varied.constant, None)
+                ))
+            };
+            if varied.constant.get(value).as_ref() != Some(value) {
+                edits.extend(varied.constant.set(value).map_err(refused)?);
+            }
+        }
+        Ok(edits)
+    }
+
+    fn contents(&self, edits: &[Edit]) -> impl Iterator<Item = (&File, Vec<u8>)> {
+        let own = |index: usize| edits.iter().filter(|edit| edit.file == index).collect::<Vec<_>>();
+        self.files.iter().enumerate().map(move |(index, file)| (file, file.edited(&own(index))))
+    }
+
+    /// Returns the folder in which patches apply: the current one, if it contains all of the source.
+    pub fn patch_base(&self) -> anyhow::Result<PathBuf> {
+        let here = std::env::current_dir()?.canonicalize()?;
+        let has_all = |folder: &&Path| {
+            self.varied.iter().all(|one| self.files[one.constant.file].path.starts_with(folder))
+        };
+        Ok(std::iter::once(&*here)
+            .chain(self.project.folder.ancestors())
+            .find(has_all)
+            .unwrap_or(&here)
+            .to_owned())
+    }
+
+    /// Returns each file that changes if the source gets `values`.
+    pub fn changed_files(&self, values: &Values) -> anyhow::Result<Vec<ChangedFile<'_>>> {
+        let edits = self.edits(values)?;
+        let changed = self.contents(&edits).filter(|(file, new)| file.bytes != *new);
+        Ok(changed.map(|(file, new)| ChangedFile { path: &file.path, old: &file.bytes, new }).collect())
+    }
+}
+
+/// Returns the path from `base` to `path`, both of which are absolute.
+pub fn relative(path: &Path, base: &Path) -> PathBuf {
+    let shared = path.components().zip(base.components()).take_while(|(a, b)| a == b).count();
+    let up = base.components().skip(shared).map(|_| Component::ParentDir);
+    Some(up.chain(path.components().skip(shared)).collect::<PathBuf>())
+        .filter(|path| *path != PathBuf::new())
+        .unwrap_or(".".into())
+}
+
+/// Returns a canonical path as the user would type it.
+fn shown(path: &Path) -> PathBuf {
+    let here = std::env::current_dir().and_then(|here| here.canonicalize());
+    here.ok()
+        .filter(|here| path.starts_with(here))
+        .map_or_else(|| path.to_owned(), |here| relative(path, &here))
+}

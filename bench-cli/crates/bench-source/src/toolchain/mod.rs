@@ -1,0 +1,144 @@
+//! What each language needs. A build never writes to the user's folders.
+
+pub(crate) mod cargo;
+mod command;
+pub(crate) mod go;
+mod script;
+
+use std::fmt::Debug;
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::sync::mpsc;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use rustix::process::{Pid, Signal, kill_process};
+
+pub(crate) use self::cargo::Cargo;
+pub(crate) use self::command::UserCommand;
+pub(crate) use self::go::Go;
+pub(crate) use self::script::Script;
+use super::Profile;
+use super::copy::Edited;
+use super::linux::Needs;
+use super::project::Project;
+use bench_runner::options::shell;
+use bench_runner::process::orphans;
+use bench_runner::signals;
+
+/// One way from source files to a program. A value describes one node.
+pub(crate) trait Toolchain: Debug + Send + Sync {
+    /// Lists the programs among the `files` of `folder`.
+    fn programs(_folder: &Path, _files: &[PathBuf]) -> Vec<PathBuf>
+    where
+        Self: Sized,
+    {
+        Vec::new()
+    }
+
+    /// Writes `build.program`. Returns a checksum of what was compiled, if anything was.
+    fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>>;
+
+    /// Says what a build does, if the user will wait for it.
+    fn activity(&self) -> Option<String>;
+
+    /// Returns whether [`Build::in_place`] is honoured.
+    fn works_in_place(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the snapshot has only what the program is built from.
+    fn is_exact(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the user's own build writes `file`, which is therefore no source.
+    fn is_output(&self, _file: &Path) -> bool {
+        false
+    }
+
+    /// Returns what a container needs for the node.
+    fn needs(&self) -> Needs;
+
+    /// Lists the code, and the files around it, whose digest a sweep without `source.toml` has stored.
+    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]>;
+}
+
+/// One build of a project.
+pub(crate) struct Build<'a> {
+    pub project: &'a Project,
+    pub profile: Profile,
+    pub cache: &'a Path,
+    pub edited: Edited<'a>,
+    /// Whether the program should run from the user's own files. Nothing is edited then.
+    pub in_place: bool,
+    /// The program to write. Its folder belongs to this build.
+    pub program: &'a Path,
+}
+
+impl Build<'_> {
+    fn copy(&self) -> PathBuf {
+        self.program.with_file_name(bench_runner::copies::COPY)
+    }
+
+    fn checksum(&self) -> anyhow::Result<Option<u32>> {
+        Ok(Some(crc32fast::hash(&fs::read(self.program)?)))
+    }
+
+    /// Writes the program as a shell script that starts `command`.
+    fn write_launcher(&self, prelude: &str, command: &[String]) -> anyhow::Result<()> {
+        fs::write(self.program, format!("#!/bin/sh\n{prelude}exec {} \"$@\"\n", shell::join(command)))?;
+        Ok(fs::set_permissions(self.program, fs::Permissions::from_mode(0o755))?)
+    }
+}
+
+/// Runs a tool, and returns what it prints. An error has its messages, with the user's paths for those in `copy`.
+fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> {
+    let tool = command.get_program().to_string_lossy().into_owned();
+    let output = match output_until_signal(command) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            bail!("{tool} is not on PATH; install it, or build the node elsewhere and give --bin")
+        }
+        output => output.with_context(|| format!("cannot start {tool}"))?,
+    };
+    if !output.status.success() {
+        let text = String::from_utf8_lossy(&output.stderr);
+        let text = copy.map_or(text.to_string(), |copy| text.replace(&*copy.to_string_lossy(), ""));
+        bail!("the build failed ({}), so nothing was measured:\n{}", output.status, text.trim_end());
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Like [`Command::output`], but ends the tool and its children once this process has caught a signal.
+fn output_until_signal(command: &mut Command) -> io::Result<Output> {
+    const POLL_INTERVAL: Duration = Duration::from_millis(50);
+    /// Ctrl-C in a terminal reaches the tool too, which then removes its temporary files.
+    const GRACE: Duration = Duration::from_secs(1);
+    if signals::has_arrived() {
+        return Err(ErrorKind::Interrupted.into());
+    }
+    command
+        .envs([orphans::mark_of_tools()])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    let child = command.spawn()?;
+    let process = Pid::from_child(&child);
+    let (sender, receiver) = mpsc::channel();
+    std::thread::spawn(move || sender.send(child.wait_with_output()));
+    let mut output = None;
+    while output.is_none() && !signals::has_arrived() {
+        output = receiver.recv_timeout(POLL_INTERVAL).ok();
+    }
+    if signals::has_arrived() {
+        if output.is_none() && receiver.recv_timeout(GRACE).is_err() {
+            let _ = kill_process(process, Signal::KILL);
+        }
+        // A child that went on would write to the copy again after its removal.
+        orphans::end_tools();
+    }
+    output.unwrap_or_else(|| Err(ErrorKind::Interrupted.into()))
+}

@@ -1,0 +1,54 @@
+//! Asks Python which of the user's packages are installed for editing, since it imports those from the user's folder.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use bench_runner::options::shell;
+use serde::Deserialize;
+
+use crate::cache::within;
+use crate::toolchain::output;
+
+/// Most installers add such a package to `sys.path`. setuptools only records its folder.
+const QUESTION: &str = r#"
+import glob, json, os, site, sys
+from urllib.parse import unquote
+path = [os.path.realpath(entry) for entry in sys.path if entry]
+homes = tuple(os.path.realpath(home) + "/" for home in (sys.prefix, sys.base_prefix, site.getuserbase()))
+editable = [entry for entry in path if not entry.startswith(homes) and not entry.endswith("-packages")]
+for entry in list(path):
+    for file in glob.glob(glob.escape(entry) + "/*.dist-info/direct_url.json"):
+        origin = json.load(open(file))
+        folder = os.path.realpath(unquote(origin["url"][len("file://"):]))
+        if origin.get("dir_info", {}).get("editable") and not any(known.startswith(folder) for known in editable):
+            path.append(folder)
+            editable.append(folder)
+print(json.dumps({"path": path, "editable": editable}))
+"#;
+
+#[derive(Debug, Default, Deserialize)]
+pub(super) struct Installed {
+    path: Vec<PathBuf>,
+    pub editable: Vec<PathBuf>,
+}
+
+impl Installed {
+    pub fn ask(interpreter: &str) -> Installed {
+        if !interpreter.rsplit('/').next().is_some_and(|name| name.starts_with("py")) {
+            return Installed::default();
+        }
+        let mut python = Command::new(interpreter);
+        let answer =
+            output(python.args(["-B", "-c", QUESTION]).env_remove("PYTHONPATH").current_dir("/"), None);
+        answer.ok().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default()
+    }
+
+    /// Returns Python's path in its own order, quoted for a shell, with the editable packages in `copy`. Returns
+    /// nothing if there are none.
+    pub fn search_path(&self, copy: &Path) -> String {
+        let redirected =
+            |entry: &PathBuf| if self.editable.contains(entry) { within(copy, entry) } else { entry.clone() };
+        let entries = self.path.iter().filter(|_| !self.editable.is_empty()).map(redirected);
+        entries.map(|entry| format!("{}:", shell::path(&entry))).collect()
+    }
+}
