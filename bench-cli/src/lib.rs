@@ -15,14 +15,15 @@
 //!
 //! # The crates
 //!
-//! Each crate imports only those above it.
+//! Each crate imports only those above it, and `bench_sweep` does not import `bench_test`.
 //!
 //! | crate | job |
 //! |---|---|
 //! | `simtime` | runs an unmodified program under a simulated clock; the only unsafe code |
 //! | [`bench_harness`] | a run as Maelstrom conducts it: network, clients, nemesis, checkers; no I/O, no clock |
-//! | `bench_runner` | one run of a node: processes, the event loop, stored runs, judgements, explanations |
-//! | [`bench_test`] | one node, tested: challenges, the search, builds from source; re-exports `bench_runner` |
+//! | [`bench_runner`] | one run of real programs: processes, the event loop, stored runs, judgements, explanations |
+//! | [`bench_source`] | a user's folder becomes a program for each value, and a patch |
+//! | [`bench_test`] | one node, tested: the loops of `test` and `soak` |
 //! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
 //! | [`bench_sweep`] | many runs, measured: specs, backends, records, statistics, tuning, shards |
 //! | [`bench_report`] | plots and reports of sweeps |
@@ -40,6 +41,10 @@
 //! - A *parameter* is whatever a sweep varies: a setting, the batch timeout, or a value for the user's node.
 //! - A *configuration* has one value for each parameter. Its runs differ only in their seeds.
 //! - A *series* is the configurations that differ only in the parameter on the horizontal axis.
+//! - A *design* is a way to broadcast: a node's code apart from its timeout, or that code behind the batcher.
+//! - A *version* is the sweep of one state of a node's code. An edit starts the next, and the last one is kept.
+//! - A *short run* has a few seconds of operations. It chooses what to measure, and is never a row or a pass.
+//! - A *wave* is the runs that the planner chooses together, since none depends on another's result.
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![warn(missing_docs)]
@@ -80,10 +85,10 @@ pub use compat::*;
 /// # }
 /// ```
 pub mod sweep {
+    pub use bench_runner::options::engine::EngineKind;
     pub use bench_sweep::analysis::{Fit, Series};
     pub use bench_sweep::campaign::sweep::{Event, Observer, Options, SweepResult, run};
     pub use bench_sweep::record::{Quantile, RunRecord};
     pub use bench_sweep::spec::{Node, SweepSpec};
-    pub use bench_test::options::engine::EngineKind;
     pub use node::StrategyKind;
 }

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::list;
-use bench_sweep::spec::names::plain_name;
-use bench_test::options::setting_table::SettingDef;
 use bench_harness::settings::{Availability, Concurrency, LatencyDistribution, Topology};
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::list;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::value::Value;
+use bench_sweep::spec::names::plain_name;
 use bench_sweep::spec::template::ArgsTemplate;
-use bench_test::options::value::Value;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

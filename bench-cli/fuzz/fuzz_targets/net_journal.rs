@@ -2,9 +2,9 @@
 #![no_main]
 
 use bench_harness::history::History;
-use bench_test::page::Traffic;
-use bench_test::routes;
-use bench_test::store::net_journal;
+use bench_runner::page::Traffic;
+use bench_runner::routes;
+use bench_runner::store::net_journal;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

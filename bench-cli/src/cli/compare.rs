@@ -13,22 +13,21 @@ use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change, failures, slopes, unfinished};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
+use bench_runner::output::terminal;
+use bench_runner::output::wrap::wrapped;
+use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::compare::answers::{changes, has_searched, have_comparable_rows};
 use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
-use bench_sweep::analysis::conclude;
 use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Conclusions, FitRange, MetricDef};
-use bench_sweep::analysis::{Series, SweepRuns, View, Warning, names};
+use bench_sweep::analysis::{
+    Conclusions, FitRange, MetricDef, Series, SweepRuns, View, Warning, conclude, names,
+};
 use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::{Names, Parameter};
-use bench_test::output::terminal;
-use bench_test::output::wrap::wrapped;
-use bench_test::{errln, out, outln};
+use bench_sweep::spec::{Limits, Names, Parameter};
 use clap::{Args, ValueEnum};
 
 use super::flags::no_effect;
@@ -445,7 +444,8 @@ mod tests {
         assert!(said.ends_with("\n  a: 25 nodes; b: 5 nodes\n  a: 50 ms; b: 100 ms"), "{said}");
         let failed = [run(25, 50).with(|record| record.measured.status = Status::Crashed)];
         assert!(nothing_to_compare([("a", &one), ("b", &failed)]).ends_with("; no run of b passed"));
-        let size = ("max_batch".to_owned(), bench_test::options::value::Value::Duration(Default::default()));
+        let size =
+            ("max_batch".to_owned(), bench_runner::options::value::Value::Duration(Default::default()));
         let delta = [run(25, 50).with(|record| record.run.parameters.push(size))];
         let said = nothing_to_compare([("a", &one), ("b", &delta)]);
         assert_eq!(said, "cannot pair the runs: only b has the parameter max_batch");

@@ -5,6 +5,10 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bench_harness::settings::{NodeCommand, Settings, WorkloadKind};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::usage::UsageError;
+use bench_runner::runner::probe;
+use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
@@ -14,10 +18,6 @@ use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::{Node, RunSpec, SweepSpec};
 use bench_test::flags::settings_args::{self, SettingsArgs};
 use bench_test::flags::shared::BuildArgs;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::usage::UsageError;
-use bench_test::runner::probe;
-use bench_test::{out, outln};
 use clap::{Arg, Args};
 
 use super::container;

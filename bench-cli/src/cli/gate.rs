@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_report::formats::markdown::escape;
+use bench_runner::out;
+use bench_runner::output::wrap;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
 use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required};
-use bench_test::out;
-use bench_test::output::wrap;
 use clap::Args;
 use serde_json::json;
 

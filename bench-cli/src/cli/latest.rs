@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_test::options::usage::UsageError;
 
 use super::output::artifacts::{CONFIRMATION, PARITY_TEXT};
 

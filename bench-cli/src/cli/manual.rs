@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bench_test::options::usage::{PROGRAM, UsageError};
-use bench_test::output::terminal;
+use bench_runner::options::usage::{PROGRAM, UsageError};
+use bench_runner::output::terminal;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 

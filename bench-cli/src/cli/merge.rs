@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use bench_harness::plural::count;
+use bench_runner::options::shell;
+use bench_runner::{errln, outln};
 use bench_sweep::analysis::SweepRuns;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::names::first_names;
-use bench_test::options::shell;
-use bench_test::{errln, outln};
 use clap::Args;
 
 use super::flags::display::{Extent, FormatArgs, PlotsArgs};

@@ -39,25 +39,23 @@ pub mod test;
 pub mod tune;
 mod usage;
 
-use bench_test::flags::test_args::HELP_WIDTH;
 use std::io;
 use std::process::ExitCode;
 
+use bench_runner::errln;
+use bench_runner::output::terminal;
+use bench_runner::process::guard::Guard;
+use bench_runner::process::{guard, init, traced};
 use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
-use bench_test::errln;
-use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
-use bench_test::output::terminal;
-use bench_test::process::guard::Guard;
-use bench_test::process::traced;
-use bench_test::process::{guard, init};
+#[doc(hidden)]
+pub use bench_test::flags::settings_args as settings;
+use bench_test::flags::test_args::{BAD_ARGUMENTS_STATUS, HELP_WIDTH};
 use bench_test::suite::CRASHED_STATUS;
 use clap::{Parser, Subcommand};
 
 pub use self::flags::limits;
 use self::output::invocation;
-#[doc(hidden)]
-pub use bench_test::flags::settings_args as settings;
 
 /// Test nodes as Maelstrom does, and find the best values of their parameters
 #[derive(Debug, Parser)]
@@ -239,7 +237,7 @@ fn guarded<T>(work: impl FnOnce() -> T) -> T {
 /// Runs `work`, and then removes what `--source` has built for it.
 fn with_builds<T>(work: impl FnOnce() -> T) -> T {
     let result = work();
-    bench_test::source::clean_up();
+    bench_source::clean_up();
     result
 }
 

@@ -5,6 +5,8 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 use bench_report::formats::{data, terminal};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::out;
 use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::parity::Parity;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
@@ -13,8 +15,6 @@ use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::gate::{Gate, GatedSweep};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::description::Build;
-use bench_test::options::engine::EngineKind;
-use bench_test::out;
 use clap::Args;
 
 use super::flags::description::seed_in;

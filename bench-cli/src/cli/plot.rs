@@ -10,14 +10,14 @@ use bench_report::plot::page::Page;
 use bench_report::plot::rename::Rename;
 use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, plot};
+use bench_runner::options::usage::UsageError;
+use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::{csv_of, has_rows};
 use bench_sweep::campaign::sweep::versions::History;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
-use bench_test::options::usage::UsageError;
-use bench_test::{errln, out, outln};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 

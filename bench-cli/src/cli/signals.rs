@@ -4,8 +4,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bench_runner::{errln, signals};
 use bench_sweep::supervise::stop::{Stop, StopSignal};
-use bench_test::{errln, signals};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use tokio::sync::watch;
@@ -43,7 +43,7 @@ pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
                     sender.send_replace(Stop::Soon);
                 }
                 _ if RUNS_FINISHED.load(Ordering::Relaxed) => {
-                    bench_test::source::clean_up();
+                    bench_source::clean_up();
                     std::process::exit(i32::from(INTERRUPTED))
                 }
                 Some(stop) => {

@@ -10,17 +10,17 @@ use bench_harness::checker::Validity;
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, history, results};
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::usage::UsageError;
+use bench_runner::output::wrap;
+use bench_runner::page::{FILE, RunPage, Traffic};
+use bench_runner::{out, outln};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::engine::in_process::{SimulatedRun, Storage};
 use bench_sweep::record::StableLatencies;
 use bench_sweep::spec::parameter::strategy;
 use bench_test::flags::settings_args::SettingsArgs;
-use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::usage::UsageError;
-use bench_test::output::wrap;
-use bench_test::page::{FILE, RunPage, Traffic};
-use bench_test::{out, outln};
 use clap::Args;
 use node::StrategyKind;
 
@@ -125,7 +125,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
         };
         artifacts::write(out, [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())])?;
         // Remove any explanation that an earlier, failed run left in the folder.
-        let _ = std::fs::remove_file(out.join(bench_test::explain::EXPLANATION_FILE));
+        let _ = std::fs::remove_file(out.join(bench_runner::explain::EXPLANATION_FILE));
         artifacts::write(out, page.stored_files())?;
     }
     if args.edn {

@@ -6,13 +6,13 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
-use bench_test::errln;
-use bench_test::error::RunError;
+use bench_runner::errln;
+use bench_runner::error::RunError;
+use bench_runner::options::shell;
+use bench_runner::options::usage::UsageError;
+use bench_runner::program::{build_instead, is_executable, on_path};
 use bench_test::flags::refusal;
 pub(super) use bench_test::flags::shared::one_of;
-use bench_test::options::shell;
-use bench_test::options::usage::UsageError;
-use bench_test::program::{build_instead, is_executable, on_path};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 pub(super) const WRONG_USAGE: u8 = 2;

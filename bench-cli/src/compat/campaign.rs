@@ -24,11 +24,11 @@ pub mod parity {
     use std::path::PathBuf;
 
     use anyhow::ensure;
+    use bench_runner::options::engine::EngineKind;
     use bench_sweep::analysis::parity::Parity;
     pub use bench_sweep::campaign::parity::{RecordedNodes, Reference};
     use bench_sweep::record::RunRecord;
     use bench_sweep::spec::SweepSpec;
-    use bench_test::options::engine::EngineKind;
 
     pub mod reference {
         pub use bench_sweep::campaign::parity::{RecordedNodes as Nodes, Reference};

@@ -6,8 +6,8 @@ pub use bench_sweep::engine::{
 };
 
 pub mod child {
+    pub use bench_runner::store::maelstrom_log::reported_crash;
     pub use bench_sweep::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
-    pub use bench_test::store::maelstrom_log::reported_crash;
 }
 
 pub mod locate {

@@ -24,7 +24,7 @@ pub mod data {
 }
 
 pub mod explanation {
-    pub use bench_test::explain::{EXPLANATION_FILE, text, width};
+    pub use bench_runner::explain::{EXPLANATION_FILE, text, width};
 }
 
 pub mod index {
@@ -48,7 +48,7 @@ pub mod parity {
 }
 
 pub mod run_page {
-    pub use bench_test::page::{FILE, RunPage, Traffic as Sent};
+    pub use bench_runner::page::{FILE, RunPage, Traffic as Sent};
 }
 
 pub mod settings {
@@ -56,7 +56,7 @@ pub mod settings {
 }
 
 pub mod sheet {
-    pub use bench_test::output::sheet::Sheet;
+    pub use bench_runner::output::sheet::Sheet;
 }
 
 pub mod summary {

@@ -1,30 +1,30 @@
 //! `bench_cli::spec` of earlier releases.
 
+pub use bench_runner::options::engine::EngineKind;
+pub use bench_runner::options::node::Node;
 pub use bench_sweep::spec::{Grid, Limits, Names, Parameter, RunSpec, SweepSpec};
-pub use bench_test::options::engine::EngineKind;
-pub use bench_test::options::node::Node;
 
 pub mod command {
-    pub use bench_sweep::spec::command::from;
-    pub use bench_test::options::usage::{
+    pub use bench_runner::options::usage::{
         PROGRAM, UsageError, differing_flags as flags_unlike, setting_flags,
     };
+    pub use bench_sweep::spec::command::from;
 }
 
 pub mod durations {
-    pub use bench_test::options::durations::{DefaultUnit, milliseconds, parse_duration, typed};
+    pub use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration, typed};
 }
 
 pub mod engine {
-    pub use bench_test::options::engine::EngineKind;
+    pub use bench_runner::options::engine::EngineKind;
 }
 
 pub mod file {
+    pub use bench_runner::options::value_list::ValueList;
     pub use bench_sweep::spec::file::{
         DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile, parameters,
     };
     pub use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, STRATEGY, strategy};
-    pub use bench_test::options::value_list::ValueList;
 }
 
 pub mod limits {
@@ -32,7 +32,7 @@ pub mod limits {
 }
 
 pub mod list {
-    pub use bench_test::options::list::{Choice, choices};
+    pub use bench_runner::options::list::{Choice, choices};
 }
 
 pub mod names {
@@ -40,7 +40,7 @@ pub mod names {
 }
 
 pub mod node {
-    pub use bench_test::options::node::Node;
+    pub use bench_runner::options::node::Node;
 }
 
 pub mod parameter {
@@ -48,12 +48,12 @@ pub mod parameter {
 }
 
 pub mod run {
+    pub use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
     pub use bench_sweep::spec::run::RunSpec;
-    pub use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 }
 
 pub mod setting {
-    pub use bench_test::options::setting_table::{
+    pub use bench_runner::options::setting_table::{
         Scope, SettingDef as Setting, ValueKind as Kind, ValueKind,
     };
 }
@@ -70,7 +70,7 @@ pub mod shard {
 }
 
 pub mod shell {
-    pub use bench_test::options::shell::{join, path, quote};
+    pub use bench_runner::options::shell::{join, path, quote};
 }
 
 pub mod sweep {
@@ -82,5 +82,5 @@ pub mod template {
 }
 
 pub mod value {
-    pub use bench_test::options::value::{Number, Value};
+    pub use bench_runner::options::value::{Number, Value};
 }

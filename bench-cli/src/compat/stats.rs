@@ -29,7 +29,7 @@ pub mod regression {
 }
 
 pub mod spacing {
-    pub use bench_test::spacing::{evenly_spaced, round_down};
+    pub use bench_runner::spacing::{evenly_spaced, round_down};
 }
 
 pub mod theil_sen {

@@ -11,7 +11,6 @@ pub mod tool;
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::{Arc, Once};
@@ -88,7 +87,7 @@ pub fn bench_cli() -> Command {
     // A figure in which a label covers another then fails the command.
     command.env("BENCH_CLI_STRICT_PLOTS", "1");
     // Ask pyenv once, and not in each test.
-    command.envs(bench_test::program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
+    command.envs(bench_runner::program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
     command
 }
 

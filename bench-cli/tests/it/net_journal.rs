@@ -8,10 +8,10 @@ use bench_harness::address::Address;
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::network::Loss;
-use bench_test::page::{RunPage, Traffic};
-use bench_test::store::net_journal::{self, Error};
-use bench_test::store::recorded::RecordedRun;
-use bench_test::{listing, routes};
+use bench_runner::page::{RunPage, Traffic};
+use bench_runner::store::net_journal::{self, Error};
+use bench_runner::store::recorded::RecordedRun;
+use bench_runner::{listing, routes};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 

@@ -7,12 +7,12 @@ use ::bench_harness;
 use bench_harness::edn;
 use bench_harness::settings::Settings;
 use bench_report::Sweep;
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::list;
+use bench_runner::options::value::Value;
 use bench_sweep::record::csv_file;
 use bench_sweep::spec::names::plain_name;
 use bench_sweep::spec::template::ArgsTemplate;
-use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::list;
-use bench_test::options::value::Value;
 use proptest::prelude::*;
 
 use crate::{common, props};

@@ -4,10 +4,10 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
+use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::plan::Proposal;
 use bench_sweep::analysis::runs::{Attempt, Purpose};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_test::options::engine::EngineKind;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};

@@ -70,7 +70,7 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     if !has(Tool::Python) {
         return;
     }
-    let mut there: Vec<String> = bench_test::listing::paths(&fixtures().join("nodes"))
+    let mut there: Vec<String> = bench_runner::listing::paths(&fixtures().join("nodes"))
         .iter()
         .filter(|path| path.is_file())
         .map(|path| path.file_name().expect("a name").to_string_lossy().into_owned())
@@ -182,7 +182,10 @@ fn the_cost_of_a_run_decides_how_many_run_in_parallel() {
 #[ignore = "needs an idle machine: make timing"]
 fn timing_busy_nodes_get_the_cores_that_they_use() {
     let [cheap, busy] = paces("--node-count 4 --time-limit 3s");
-    assert!(cheap.1 > 1 && busy.1 <= (bench_test::parallel::cores().get() / 4).max(1), "{cheap:?} {busy:?}");
+    assert!(
+        cheap.1 > 1 && busy.1 <= (bench_runner::parallel::cores().get() / 4).max(1),
+        "{cheap:?} {busy:?}"
+    );
 }
 
 /// Sends two signals to a sweep whose node ignores SIGTERM. Returns how long the sweep took after the second.

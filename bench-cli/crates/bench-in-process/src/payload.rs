@@ -6,7 +6,7 @@ use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
 use bench_harness::json;
 use bench_harness::json::Object;
 use bench_harness::payload::{Call, Payload, Reply as Answer};
-use bench_test::routes::Tracer;
+use bench_runner::routes::Tracer;
 use node::{PeerMessage, Reply, Time, Value};
 use serde_json::{Value as Json, json};
 

@@ -13,8 +13,8 @@ use bench_harness::network::traffic::Traffic;
 use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::{checker, launch};
-use bench_test::routes::{Routes, Tracer};
-use bench_test::store::journal::Journal;
+use bench_runner::routes::{Routes, Tracer};
+use bench_runner::store::journal::Journal;
 use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
 
 use super::payload;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_harness::checker::Validity;
 use bench_harness::settings::{Faults, Settings};
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
 use crate::record::{Measured, Metrics, RunRecord, StableLatencies, Status};

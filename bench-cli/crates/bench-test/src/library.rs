@@ -4,14 +4,14 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bench_runner::errln;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::runner::Repetition;
 use clap::Parser;
 
-use crate::errln;
 use crate::flags::refusal;
 use crate::flags::search_args::SearchArgs;
 use crate::flags::test_args::Invocation;
-use crate::options::usage::PROGRAM;
-use crate::runner::Repetition;
 use crate::search::{Exploration, SearchAnswer};
 use crate::suite::{Keep, RunReport, TestSuite};
 

@@ -11,9 +11,9 @@ use bench_harness::network::counts::MessageCounts;
 use bench_harness::run::{Run, RunPhase};
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{Settings, node_names};
-use bench_test::runner::budget::Tally;
-use bench_test::store::journal::Journal;
-use bench_test::wire::message::Body;
+use bench_runner::runner::budget::Tally;
+use bench_runner::store::journal::Journal;
+use bench_runner::wire::message::Body;
 use node::Time;
 
 use crate::design::Design;

@@ -1,6 +1,6 @@
 //! The choices that make up a node.
 
-use bench_test::causes::Habit;
+use bench_runner::causes::Habit;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Design {

@@ -6,12 +6,11 @@ use std::time::Duration;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::settings::Settings;
 use bench_harness::workload::topology::neighbours;
-use bench_test::causes::Habit;
+use bench_runner::causes::Habit;
 use node::Time;
 use serde::{Deserialize, Serialize};
 
-use crate::design::Repair;
-use crate::design::{Bug, Content, Design, Peers, Replies, Sends};
+use crate::design::{Bug, Content, Design, Peers, Repair, Replies, Sends};
 
 const FULL_BATCH: usize = 4;
 const CAP: usize = 16;

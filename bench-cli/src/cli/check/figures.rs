@@ -3,17 +3,15 @@
 use std::path::Path;
 
 use bench_harness::checker::Validity;
+use bench_runner::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
+use bench_runner::errln;
+use bench_runner::options::durations::milliseconds;
+use bench_runner::store::recorded::folder_of_run;
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::import::StoredRun;
-use bench_sweep::record::RunRecord;
-use bench_sweep::record::{Metrics, results};
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::RunSpec;
-use bench_test::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
-use bench_test::errln;
+use bench_sweep::record::{Metrics, RunRecord, results};
+use bench_sweep::spec::{Limits, RunSpec};
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
-use bench_test::options::durations::milliseconds;
-use bench_test::store::recorded::folder_of_run;
 
 pub(super) struct Stored {
     run: RunSpec,

@@ -2,11 +2,6 @@
 
 mod figures;
 
-use bench_test::challenge::Challenge;
-use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
-use bench_test::judge::{Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
-use bench_test::store::net_journal;
-use bench_test::store::recorded::RecordedRun;
 use std::fs;
 use std::io::IsTerminal as _;
 use std::path::PathBuf;
@@ -18,11 +13,16 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::settings::{Availability, ConsistencyModels, Settings, WorkloadKind};
 use bench_harness::{checker, results, verdict};
-use bench_test::explain::early_end;
-use bench_test::output::terminal;
-use bench_test::page::{RunPage, Traffic};
-use bench_test::routes::{self, Routes};
-use bench_test::{errln, explain, outln};
+use bench_runner::challenge::Challenge;
+use bench_runner::explain::early_end;
+use bench_runner::judge::{Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
+use bench_runner::output::terminal;
+use bench_runner::page::{RunPage, Traffic};
+use bench_runner::routes::{self, Routes};
+use bench_runner::store::net_journal;
+use bench_runner::store::recorded::RecordedRun;
+use bench_runner::{errln, explain, outln};
+use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use clap::Args;
 
 use self::figures::Stored;

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_test::options::shell;
-use bench_test::program::executable;
-use bench_test::source::linux::Needs;
-use bench_test::source::rebuild::{Rebuild, relative};
+use bench_runner::options::shell;
+use bench_runner::program::executable;
+use bench_source::linux::Needs;
+use bench_source::rebuild::{Rebuild, relative};
 
 /// The interpreters in the image, all in `/usr/bin`. Keep this in step with `dist/Containerfile`.
 const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];

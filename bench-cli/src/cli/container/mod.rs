@@ -5,14 +5,14 @@ mod linux_node;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
-use bench_test::options::shell;
-use bench_test::options::usage::node_flags;
-use bench_test::process::orphans;
-use bench_test::program::{is_executable, on_path};
-use bench_test::source::Recipe;
-use bench_test::source::linux::Needs;
-use bench_test::source::rebuild::Rebuild;
-use bench_test::system::IS_LINUX;
+use bench_runner::options::shell;
+use bench_runner::options::usage::node_flags;
+use bench_runner::process::orphans;
+use bench_runner::program::{is_executable, on_path};
+use bench_runner::system::IS_LINUX;
+use bench_source::Recipe;
+use bench_source::linux::Needs;
+use bench_source::rebuild::Rebuild;
 
 use self::linux_node::{Build, LinuxNode};
 use super::output::invocation;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use bench_runner::challenge::Challenge;
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value_list::ValueList;
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::file::SpecFile;
-use bench_test::challenge::Challenge;
-use bench_test::options::usage::UsageError;
-use bench_test::options::value_list::ValueList;
 
 /// Returns the sweep description with the settings and limits of a challenge, or of several with equal settings.
 pub(crate) fn description(names: &str) -> Result<SpecFile, UsageError> {
@@ -38,7 +38,7 @@ pub(crate) fn last(names: &str) -> String {
 #[cfg(test)]
 mod tests {
     use bench_harness::settings::Settings;
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
 
     use super::*;
 

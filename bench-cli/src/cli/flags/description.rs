@@ -3,6 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
+use bench_runner::options::batcher;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value_list::ValueList;
+use bench_runner::{errln, outln};
+use bench_source::Source;
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::campaign::sweep::versions::{History, Version};
 use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
@@ -11,15 +17,8 @@ use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeT
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
-use bench_test::errln;
 use bench_test::flags::settings_args::SettingsArgs;
-use bench_test::flags::shared::BatcherArgs;
-use bench_test::flags::shared::{BuildArgs, LaunchArgs, SourceArgs};
-use bench_test::options::batcher;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::usage::UsageError;
-use bench_test::options::value_list::ValueList;
-use bench_test::outln;
+use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgAction, Args};
 use node::StrategyKind;
@@ -29,7 +28,6 @@ use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
 use super::source::Mode;
 use super::{challenges, no_effect, source};
-use bench_test::source::Source;
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]

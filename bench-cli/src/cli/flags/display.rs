@@ -1,9 +1,9 @@
 //! The flags that control output: file formats, the horizontal axis, and verbosity.
 
 use bench_harness::results::Plots;
+use bench_runner::options::usage::UsageError;
 use bench_sweep::analysis::FitRange;
 use bench_sweep::spec::{Parameter, RunSpec};
-use bench_test::options::usage::UsageError;
 use clap::{ArgAction, Args, ValueEnum};
 
 /// How a sweep's results are written.

@@ -6,6 +6,9 @@ use std::sync::OnceLock;
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
+use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::usage::UsageError;
+use bench_runner::runner::probe;
 use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
 use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
@@ -13,9 +16,6 @@ use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_test::flags::shared::ClockArgs;
-use bench_test::options::engine::{ClockKind, EngineKind};
-use bench_test::options::usage::UsageError;
-use bench_test::runner::probe;
 use clap::Args;
 
 /// The flags that choose the engine.

@@ -1,14 +1,14 @@
 //! The flags that set limits on messages and latency.
 
 use bench_harness::settings::Settings;
+use bench_runner::challenge::RunLimits;
+use bench_runner::options::usage::setting_flags;
 use bench_sweep::analysis::conclusions::default_limits_at;
 use bench_sweep::analysis::conditions::Conditions;
 use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
-use bench_test::challenge::RunLimits;
 use bench_test::flags::shared::OwnLimitArgs;
-use bench_test::options::usage::setting_flags;
 use clap::{ArgAction, Args};
 
 /// The limit flags. By default, sweeps with the settings of challenges 3d and 3e are held to their limits.

@@ -5,18 +5,15 @@
 use std::path::Path;
 
 use bench_harness::settings::Settings;
-use bench_sweep::spec::Node;
+use bench_runner::errln;
+use bench_runner::options::batcher::BATCHER_VARIABLE;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
+use bench_runner::options::{list, shell};
 use bench_sweep::spec::file::{NodeTable, SpecFile};
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
-use bench_sweep::spec::{Parameter, SweepSpec};
-use bench_test::errln;
+use bench_sweep::spec::{Node, Parameter, SweepSpec};
 use bench_test::flags::settings_args::SettingsArgs;
-use bench_test::options::batcher::BATCHER_VARIABLE;
-use bench_test::options::list;
-use bench_test::options::setting_table::SettingDef;
-use bench_test::options::shell;
-use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
-use bench_test::options::usage::SOURCE_VARIABLE;
 
 /// Warns that `flag` has no effect. `why` is printed directly after the words "has no effect".
 pub(crate) fn warn(flag: &str, why: &str) {

@@ -6,13 +6,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use bench_runner::options::durations;
+use bench_runner::options::durations::DefaultUnit;
+use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Keep, KeptNode, Options};
 use bench_sweep::spec::SweepSpec;
 use bench_test::flags::settings_args::positive;
 use bench_test::flags::shared::VerbosityArgs;
-use bench_test::options::durations;
-use bench_test::options::durations::DefaultUnit;
-use bench_test::options::usage::UsageError;
 use clap::Args;
 
 use super::display::{Detail, Extent};

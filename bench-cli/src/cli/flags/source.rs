@@ -1,25 +1,20 @@
 //! `--source` in the commands that describe a sweep.
 
+use std::path::Path;
+
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_runner::options::value_list::ValueList;
+use bench_runner::{errln, signals};
+use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer, Vary};
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::campaign::sweep::versions::History;
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::SweepSpec;
-use bench_sweep::spec::description::Build;
-use bench_sweep::spec::description::Description;
-use bench_sweep::spec::file::DEFAULT_BATCH_TIMEOUTS;
-use bench_sweep::spec::file::SpecFile;
-use bench_sweep::spec::parameter::BATCH_TIMEOUT;
-use bench_sweep::spec::parameter::NO_BATCH_TIMEOUT;
-use bench_test::errln;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::usage::{SOURCE_VARIABLE, UsageError};
-use bench_test::options::value_list::ValueList;
-use bench_test::signals;
-use bench_test::source::{Conditions, Effort, Profile, Purpose, Recipe, Source, Vary};
-use bench_test::source::{Found, Timer};
-use std::path::Path;
+use bench_sweep::spec::description::{Build, Description};
+use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
+use bench_sweep::spec::{Parameter, SweepSpec};
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]

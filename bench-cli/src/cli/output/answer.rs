@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use bench_report::sentences::answer::{Line, resume_command};
 use bench_report::sentences::forecast::repeat_command;
 use bench_report::sentences::unfinished::confirm_command;
+use bench_runner::options::shell;
+use bench_runner::output::wrap;
+use bench_runner::{errln, out};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::plan::Proposal;
 use bench_sweep::campaign::answer;
-use bench_test::options::shell;
-use bench_test::output::wrap;
-use bench_test::{errln, out};
 
 use super::{artifacts, invocation, width};
 

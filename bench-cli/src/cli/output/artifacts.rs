@@ -7,11 +7,11 @@ use std::{fs, io};
 use anyhow::{Context as _, bail};
 use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
+use bench_runner::text;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::files_in;
 use bench_sweep::campaign::sweep::versions::VERSION_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
-use bench_test::text;
 
 /// The HTML report, with all tables and plots.
 pub(crate) const REPORT: &str = "report.html";

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use bench_report::sentences::{answer, change};
+use bench_runner::options::shell;
+use bench_runner::output::wrap::wrapped;
+use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::compare::answers::{Answer, Basis, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
 use bench_sweep::campaign::sweep::versions::{History, Member};
 use bench_sweep::spec::{Limits, SweepSpec};
-use bench_test::options::shell;
-use bench_test::output::wrap::wrapped;
-use bench_test::{errln, out, outln};
 
 use super::invocation;
 

@@ -4,8 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bench_sweep::analysis::plan::Wave;
-use bench_sweep::analysis::runs::Length;
-use bench_sweep::analysis::runs::Purpose;
+use bench_sweep::analysis::runs::{Length, Purpose};
 use bench_sweep::record::RunRecord;
 
 /// The number of runs that an estimate rests on. Their cost changes with the design and the timeout.
@@ -97,8 +96,8 @@ pub(super) fn time_left(each: Duration, running: &[Duration], unfinished: usize,
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::engine::EngineKind;
     use bench_sweep::examples::example;
-    use bench_test::options::engine::EngineKind;
 
     use super::*;
 

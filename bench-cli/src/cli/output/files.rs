@@ -9,14 +9,13 @@ use bench_report::formats::{html, markdown};
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
 use bench_report::{Picture, Sweep, SweepReport, plot};
-use bench_sweep::analysis::{Conclusions, FitRange};
-use bench_sweep::analysis::{SweepRuns, conclude};
+use bench_runner::output::wrap;
+use bench_runner::{errln, out, outln};
+use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ROUTES_FILE, RunRecord};
-use bench_test::output::wrap;
-use bench_test::{errln, out, outln};
 
 use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,

@@ -4,10 +4,10 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
 use bench_sweep::campaign::sweep::folder::free_folder_beside;
 use bench_sweep::spec::command;
-use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
 
 /// Returns the shell-quoted path by which the user started this program, which need not be on `PATH`.
 ///

@@ -2,19 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bench_harness::plural::{are, count};
+use bench_runner::errln;
+use bench_runner::output::terminal;
 use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::plan::Wave;
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use bench_sweep::engine::Phase;
 use bench_sweep::record::RunRecord;
-use bench_test::errln;
-use bench_test::output::terminal;
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
 use super::artifacts;

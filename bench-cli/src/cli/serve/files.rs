@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use bench_report::formats::html::index;
-use bench_test::listing::is_file_manager_metadata;
-use bench_test::page::FILE;
+use bench_runner::listing::is_file_manager_metadata;
+use bench_runner::page::FILE;
 
 /// The content type of HTML pages.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";

@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use bench_report::formats::html::index;
-use bench_test::options::usage::UsageError;
-use bench_test::outln;
+use bench_runner::options::usage::UsageError;
+use bench_runner::outln;
 use clap::Args;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};

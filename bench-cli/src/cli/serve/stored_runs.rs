@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use bench_report::formats::html::index::{ListedTest, Tests};
-use bench_test::store::verdict::StoredVerdict;
-use bench_test::{listing, page};
+use bench_runner::store::verdict::StoredVerdict;
+use bench_runner::{listing, page};
 
 /// The most runs that are listed. The page reads them again every few seconds.
 const MAX_LISTED: usize = 100;

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use bench_harness::plural::count;
 use bench_report::tables::cells;
+use bench_runner::outln;
+use bench_runner::output::sheet::Sheet;
 use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
 use bench_test::flags::search_args::SearchArgs;
-use bench_test::outln;
-use bench_test::output::sheet::Sheet;
 #[doc(hidden)]
 pub use bench_test::search_node;
 use clap::{ArgAction, Args};

@@ -6,20 +6,20 @@ use std::time::{Duration, Instant};
 
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
-use bench_test::config::TestConfig;
-use bench_test::error::RunError;
+use bench_runner::config::TestConfig;
+use bench_runner::error::RunError;
+use bench_runner::judge::Finding;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::usage::UsageError;
+use bench_runner::program::Unrunnable;
+use bench_runner::runner::ExecutedRun;
+use bench_runner::{errln, out, outln};
 use bench_test::flags::search_args::SearchArgs;
-use bench_test::judge::Finding;
-use bench_test::options::setting_table::SettingDef;
-use bench_test::options::usage::UsageError;
-use bench_test::program::Unrunnable;
-use bench_test::runner::ExecutedRun;
 use bench_test::search::{
     Exploration, Explorer, FailedTrial, FirstFailure, Progress, SearchAnswer, SearchStage, ShrunkFailure,
     Tally,
 };
 use bench_test::suite::{Observer, RunReport};
-use bench_test::{errln, out, outln};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::output::invocation;

@@ -3,18 +3,17 @@
 use std::process::ExitCode;
 
 use bench_harness::plural::count;
+use bench_runner::config::ensure_valid_settings;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::parallel::cores;
+use bench_runner::runner::probe;
+use bench_runner::{errln, outln};
 use bench_sweep::analysis::plan::{Agenda, plan};
-use bench_sweep::campaign::answer;
 use bench_sweep::campaign::answer::simulation::Simulation;
-use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
+use bench_sweep::campaign::{answer, sweep};
 use bench_sweep::engine::{Backend, Engine};
 use bench_sweep::spec::{RunSpec, SweepSpec};
-use bench_test::config::ensure_valid_settings;
-use bench_test::options::engine::ClockKind;
-use bench_test::parallel::cores;
-use bench_test::runner::probe;
-use bench_test::{errln, outln};
 
 use super::local::LocalSweep;
 use super::{SweepArgs, with_restart};

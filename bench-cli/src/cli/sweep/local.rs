@@ -2,19 +2,17 @@
 
 use std::path::PathBuf;
 
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::shell;
+use bench_runner::options::usage::random_seed;
 use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::plan::plan;
-use bench_sweep::analysis::plan::{Agenda, Question};
+use bench_sweep::analysis::plan::{Agenda, Question, plan};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::answer::simulation::Simulation;
 use bench_sweep::campaign::sweep::versions::{History, Lock, Relocation, Version};
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder};
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
-
-use bench_test::options::engine::EngineKind;
-use bench_test::options::shell;
-use bench_test::options::usage::random_seed;
 
 use super::narration::Narration;
 use super::shard::ShardChoice;

@@ -16,8 +16,11 @@ use std::process::ExitCode;
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count, were};
 use bench_report::sentences::storm;
-use bench_sweep::analysis::plan::Abridged;
-use bench_sweep::analysis::plan::Agenda;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::output::wrap::wrapped;
+use bench_runner::runner::budget::Ending;
+use bench_runner::{errln, outln};
+use bench_sweep::analysis::plan::{Abridged, Agenda};
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::simulation::after_opening;
@@ -31,10 +34,6 @@ use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
-use bench_test::options::engine::ClockKind;
-use bench_test::output::wrap::wrapped;
-use bench_test::runner::budget::Ending;
-use bench_test::{errln, outln};
 use clap::Args;
 
 use self::local::LocalSweep;
@@ -45,10 +44,9 @@ use super::flags::display::{FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate::{self, FailIfArgs};
-use super::output::Reports;
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
-use super::output::{artifacts, invocation};
+use super::output::{Reports, artifacts, invocation};
 use super::signals::INTERRUPTED;
 
 /// Run a node with many parameter values, and compare the results

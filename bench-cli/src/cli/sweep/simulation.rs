@@ -4,12 +4,12 @@ use std::process::ExitCode;
 
 use bench_harness::plural::count;
 use bench_report::sentences;
+use bench_runner::errln;
 use bench_sweep::analysis::plan::{Abridged, Question};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::simulation::{self, Simulation};
 use bench_sweep::campaign::answer::{self as campaign};
 use bench_sweep::campaign::sweep::{End, Ended, Event, Observer};
-use bench_test::errln;
 
 use super::local::LocalSweep;
 use super::narration::Narration;

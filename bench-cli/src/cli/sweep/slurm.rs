@@ -7,18 +7,17 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use bench_harness::plural::count;
+use bench_runner::options::usage::random_seed;
+use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::SweepRuns;
-use bench_sweep::campaign::answer;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder};
-use bench_sweep::campaign::{merge, sweep};
+use bench_sweep::campaign::{answer, merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_sweep::spec::file::SPEC_FILE;
-use bench_test::options::usage::random_seed;
-use bench_test::{errln, out, outln};
 use clap::Args;
 
 use super::{SweepArgs, exit_status};

@@ -1,11 +1,11 @@
 //! Gives a sweep's folder to the node as it is now, and says what has moved.
 
+use bench_runner::errln;
+use bench_source::Source;
 use bench_sweep::campaign::sweep::versions::{History, Reason, Request, Succession, Version};
 use bench_sweep::campaign::sweep::{Existing, Options, folder};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::names::first_names;
-use bench_test::errln;
-use bench_test::source::Source;
 
 use super::SweepArgs;
 use crate::cli::output::{artifacts, files};

@@ -2,12 +2,12 @@
 //! followed only by what the user needs for the next step.
 
 use bench_harness::plural::count;
-use bench_test::config::TestConfig;
-use bench_test::options::engine::ClockKind;
-use bench_test::output::{terminal, wrap};
-use bench_test::runner::ExecutedRun;
+use bench_runner::config::TestConfig;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::output::{terminal, wrap};
+use bench_runner::runner::ExecutedRun;
+use bench_runner::{out, outln};
 use bench_test::suite::{Observer, RunReport, TestCase, TestSuite, Verdict};
-use bench_test::{out, outln};
 use indicatif::ProgressBar;
 
 use super::text::{self, CHECKING_REPETITION, spinner};

@@ -1,11 +1,11 @@
 //! Prints the results of `bench-cli test` as JSON lines or as a JUnit report.
 
-use bench_test::config::TestConfig;
-use bench_test::options::usage::PROGRAM;
-use bench_test::output::terminal;
-use bench_test::runner::Repetition;
+use bench_runner::config::TestConfig;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::output::terminal;
+use bench_runner::runner::Repetition;
+use bench_runner::{errln, out};
 use bench_test::suite::{Observer, RunReport, TestSuite, Verdict};
-use bench_test::{errln, out};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use serde_json::{Value as Json, json};
 

@@ -14,12 +14,12 @@ use std::process::ExitCode;
 use std::sync::Once;
 
 use bench_harness::settings::NodeCommand;
+use bench_runner::process::orphans;
+use bench_runner::runner::probe;
+use bench_runner::{errln, out};
 use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
-use bench_test::process::orphans;
-use bench_test::runner::probe;
 #[doc(hidden)]
 pub use bench_test::{NodeFailure, test_node};
-use bench_test::{errln, out};
 
 use super::container;
 

@@ -8,17 +8,17 @@ use bench_harness::checker::Validity;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::plot;
+use bench_runner::challenge::ChallengeOutcome;
+use bench_runner::config::TestConfig;
+use bench_runner::error::RunError;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::page::Traffic;
+use bench_runner::process::orphans;
+use bench_runner::runner::{ExecutedRun, TestResult};
+use bench_runner::{out, outln};
 use bench_sweep::analysis::published;
 use bench_sweep::spec::Limits;
-use bench_test::challenge::ChallengeOutcome;
-use bench_test::config::TestConfig;
-use bench_test::error::RunError;
-use bench_test::options::engine::ClockKind;
-use bench_test::page::Traffic;
-use bench_test::process::orphans;
-use bench_test::runner::{ExecutedRun, TestResult};
 use bench_test::suite::{Observer, RunReport, TestCase, TestSuite, Verdict};
-use bench_test::{out, outln};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 use super::{container_advice, with_address_notice};
@@ -205,7 +205,7 @@ fn print_results(report: &RunReport, result: &TestResult) {
 }
 
 pub(in crate::cli) fn as_paragraph(text: &str) -> String {
-    bench_test::output::wrap::message(text, bench_test::explain::width())
+    bench_runner::output::wrap::message(text, bench_runner::explain::width())
 }
 
 /// Draws the plots of a run whose files are kept. Returns a warning if that fails.

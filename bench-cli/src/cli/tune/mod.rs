@@ -7,6 +7,9 @@ mod text;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use bench_runner::options::durations::DefaultUnit;
+use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::{errln, outln};
 use bench_sweep::analysis::Metric;
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::versions::Lock;
@@ -17,9 +20,6 @@ use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
 use bench_test::flags::settings_args::{self, SettingsArgs};
 use bench_test::flags::shared::BuildArgs;
-use bench_test::options::durations::DefaultUnit;
-use bench_test::options::engine::{ClockKind, EngineKind};
-use bench_test::{errln, outln};
 use clap::Args;
 
 use self::text::{print_answer, print_heading, print_outlook, print_tally};
@@ -179,7 +179,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     if !args.force && directory.join(CSV_FILE).exists() && !directory.join("check-1").exists() {
-        let folder = bench_test::options::shell::path(&directory);
+        let folder = bench_runner::options::shell::path(&directory);
         errln!(
             "warning: tune adds its runs to those in {folder}; to keep a baseline as it is, use --spec {folder} and another --name"
         );

@@ -3,15 +3,14 @@
 use std::path::Path;
 
 use anyhow::bail;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::usage::{self, UsageError};
+use bench_runner::options::value_list::ValueList;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, StoredSweep};
 use bench_sweep::campaign::tune::{self, Budget, TuneSpec};
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::Parameter;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
-use bench_test::options::engine::EngineKind;
-use bench_test::options::usage::{self, UsageError};
-use bench_test::options::value_list::ValueList;
+use bench_sweep::spec::{Limits, Parameter};
 
 use super::{DEFAULT_LIMIT, STRATEGIES, TuneArgs};
 use crate::cli::flags::description::{self, Request, Resumed};

@@ -5,10 +5,9 @@ use std::path::Path;
 
 use bench_harness::checker::Validity;
 use bench_harness::history;
-use bench_harness::settings::Settings;
-use bench_harness::settings::WorkloadKind;
-use bench_test::explain;
-use bench_test::page::RunPage;
+use bench_harness::settings::{Settings, WorkloadKind};
+use bench_runner::explain;
+use bench_runner::page::RunPage;
 
 use crate::common;
 

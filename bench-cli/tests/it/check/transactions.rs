@@ -5,11 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
-use bench_harness::edn;
 use bench_harness::edn::Value;
 use bench_harness::settings::Settings;
-use bench_harness::{history, results};
-use bench_test::options::setting_table::SettingDef;
+use bench_harness::{edn, history, results};
+use bench_runner::options::setting_table::SettingDef;
 
 use crate::common;
 
@@ -19,7 +18,7 @@ const WORKLOADS: [&str; 2] = ["txn-list-append", "txn-rw-register"];
 const IMPLIED_TYPES: [&str; 2] = ["txn-list-append/late", "txn-list-append/uncommitted"];
 
 fn recorded() -> Vec<PathBuf> {
-    let runs = WORKLOADS.map(|workload| bench_test::listing::paths(&common::recorded().join(workload)));
+    let runs = WORKLOADS.map(|workload| bench_runner::listing::paths(&common::recorded().join(workload)));
     assert!(runs.iter().all(|runs| !runs.is_empty()), "a workload has no recorded runs");
     runs.concat()
 }

@@ -6,12 +6,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_harness::settings::Topology;
+use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
 use bench_sweep::examples::{example, with_bytes};
 use bench_sweep::record::{Outcome, StableLatencies, Status};
 use bench_sweep::spec::RunSpec;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
-use bench_test::routes::{Cost, MessageUses, Routes, Slowest};
 use tokio::sync::watch;
 
 /// The reason of the failed run, which no other sentence has.

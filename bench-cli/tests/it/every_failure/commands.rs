@@ -4,6 +4,9 @@ use std::fs;
 use std::num::NonZeroUsize;
 use std::path::Path;
 
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value_list::ValueList;
+use bench_source::{Profile, Purpose, Recipe, Source};
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::simulation::{self, Simulation};
@@ -13,10 +16,6 @@ use bench_sweep::campaign::{answer, confirm, tune};
 use bench_sweep::spec::description::{Build, SourceTable};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_sweep::spec::{Limits, RunSpec, SweepSpec};
-
-use bench_test::options::engine::EngineKind;
-use bench_test::options::value_list::ValueList;
-use bench_test::source::{Profile, Purpose, Recipe, Source};
 use tempfile::TempDir;
 
 use super::cluster::Cluster;

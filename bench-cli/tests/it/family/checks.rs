@@ -1,13 +1,13 @@
 //! What a sweep with shortcuts must have in common with a plain one, and with the truth about its node.
 
 use bench_harness::settings::Faults;
+use bench_runner::causes::Habit;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::runs::Design as Variant;
 use bench_sweep::gate::has_failed;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
-use bench_test::causes::Habit;
 use test_family::{Bug, Design};
 
 use super::subject::{Size, Subject, Swept};

@@ -8,9 +8,9 @@ mod sample;
 mod subject;
 mod versions;
 
+use bench_runner::causes::Habit;
+use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::spec::Limits;
-use bench_test::causes::Habit;
-use bench_test::parallel::{cores, in_parallel};
 use test_family::{Bug, Content, Design, Replies, Sends};
 
 use self::checks::Examination;

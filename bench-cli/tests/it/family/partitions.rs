@@ -1,9 +1,9 @@
 //! Holds a sweep's two runs with partitions against many runs with the challenge's own.
 
 use bench_harness::settings::Faults;
+use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::spec::{Limits, RunSpec};
-use bench_test::parallel::{cores, in_parallel};
 use test_family::{Bug, Design, Sends};
 
 use super::sample;

@@ -8,6 +8,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_report::formats::terminal::short;
+use bench_runner::options::value_list::ValueList;
+use bench_runner::runner::{PLAN_FILE, budget};
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
@@ -17,8 +19,6 @@ use bench_sweep::gate::{self, GatedSweep};
 use bench_sweep::record::{Measured, RunRecord};
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::{Limits, RunSpec};
-use bench_test::options::value_list::ValueList;
-use bench_test::runner::{PLAN_FILE, budget};
 use tempfile::TempDir;
 use test_family::{Design, Files, Recording, Timers};
 

@@ -3,14 +3,13 @@
 
 use std::time::Duration;
 
+use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::{Advice, Metric, Series};
-use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::Options;
-use bench_sweep::campaign::tune;
 use bench_sweep::campaign::tune::{Budget, TuneSpec};
+use bench_sweep::campaign::{sweep, tune};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Grid, Limits, SweepSpec};
-use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 
 /// The number of fresh runs that evaluate a configuration.

@@ -33,9 +33,9 @@ fn an_imported_run_has_the_bytes_of_its_journal() {
     let output =
         place.bench(&["import", "--batch-timeout", "100", "--out", "out"]).arg(&run).output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    let mut history = bench_test::store::recorded::RecordedRun::read(&run, None).unwrap().history;
-    let journal = bench_test::store::net_journal::read(&run, &mut history).unwrap();
-    let size = |message: &bench_test::store::journal::Message| {
+    let mut history = bench_runner::store::recorded::RecordedRun::read(&run, None).unwrap().history;
+    let journal = bench_runner::store::net_journal::read(&run, &mut history).unwrap();
+    let size = |message: &bench_runner::store::journal::Message| {
         let body: serde_json::Value = serde_json::from_str(&message.body).unwrap();
         let (src, dest) = (format!("n{}", message.src.0), message.dest.to_string());
         serde_json::json!({"src": src, "dest": dest, "body": body}).to_string().len() as f64

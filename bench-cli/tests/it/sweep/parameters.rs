@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};

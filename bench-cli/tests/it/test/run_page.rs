@@ -8,8 +8,8 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
-use bench_test::page::{RunPage, Traffic};
-use bench_test::store::journal::Journal;
+use bench_runner::page::{RunPage, Traffic};
+use bench_runner::store::journal::Journal;
 use node::Time;
 use serde_json::{Value as Json, json};
 

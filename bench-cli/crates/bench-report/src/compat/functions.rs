@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
+use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::{Conclusions, FitRange, Series, SweepRuns, View, conclude};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
-use bench_test::output::sheet::Sheet;
 
 use crate::formats::{data, html, markdown, terminal};
 use crate::plot::Recommended;

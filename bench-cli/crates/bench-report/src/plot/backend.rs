@@ -7,6 +7,7 @@
 use std::convert::Infallible;
 use std::fmt::{self, Display, Write as _};
 
+use bench_runner::output::markup::escape;
 use plotters_backend::text_anchor::{HPos, VPos};
 use plotters_backend::{
     BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingBackend, DrawingErrorKind, FontStyle,
@@ -16,7 +17,6 @@ use plotters_backend::{
 use super::canvas::measure;
 use super::overlaps::{Mark, Rect};
 use super::style::Colour;
-use bench_test::output::markup::escape;
 
 /// Backend units per pixel.
 const SUBPIXELS: f64 = 100.0;

@@ -2,22 +2,21 @@
 
 use anyhow::ensure;
 use bench_harness::plural::count;
+use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::breakdown::Breakdown;
 use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::record::Quantile;
-use bench_test::spacing::evenly_spaced;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
-use super::Content;
 use super::axes::{self, Axes, Axis};
 use super::canvas::{Note, RADIUS, regular, text_width};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
-use super::shapes;
 use super::side_by_side::Columns;
 use super::style::{Colour, INK, LIGHT, Look, MUTED, WHITE};
+use super::{Content, shapes};
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (layout::COLUMN - axes::LEFT, 280);

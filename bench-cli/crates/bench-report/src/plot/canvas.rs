@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::LazyLock;
 
 use ab_glyph::{Font as _, FontRef};
+use bench_runner::output::markup::escape;
 use plotters::coord::{CoordTranslate, Shift};
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind};
 use plotters::element::{IntoDynElement as _, Text};
@@ -20,7 +21,6 @@ use super::page::Page;
 pub use super::shapes::RADIUS;
 use super::shapes::{self, Element};
 use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
-use bench_test::output::markup::escape;
 
 /// `(x, y)` in pixels from the top left corner.
 pub type Position = (f64, f64);

@@ -4,6 +4,10 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
+use bench_runner::spacing::evenly_spaced;
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Distribution;
+use bench_sweep::stats::median::Spread;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -13,10 +17,6 @@ use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::recommended::{self, Recommended};
 use super::style::{self, Look};
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Distribution;
-use bench_sweep::stats::median::Spread;
-use bench_test::spacing::evenly_spaced;
 
 const MAX_COLUMNS: usize = 3;
 /// The size of a chart in pixels.
@@ -162,9 +162,10 @@ fn look(index: usize, count: usize) -> Look {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_sweep::examples::example;
     use bench_sweep::record::RunRecord;
+
+    use super::*;
 
     fn with_latencies(timeout: u64, repetition: u32, latencies: &[u64]) -> RunRecord {
         let distribution = Distribution::of(latencies);

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::effects::{Effects, Level, Main, Significance, Term};
+use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::spec::{Parameter, RunSpec};
 
 use super::Content;
@@ -14,8 +15,6 @@ use super::layout::{self, Layout, MARGIN};
 use super::runs::{self, nothing_to_draw};
 use super::shapes::Point;
 use super::style::{INK, Look, MUTED, PALE};
-use bench_sweep::analysis::Metric;
-use bench_sweep::analysis::effects::{Effects, Level, Main, Significance, Term};
 
 /// The maximum number of panels per row, one per parameter. Further parameters appear only in the tables.
 const MAX_PANELS: usize = 5;
@@ -199,12 +198,12 @@ impl EffectPanel<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use bench_runner::options::value::Value;
     use bench_sweep::analysis::Series;
-    use bench_sweep::examples::example;
-    use bench_sweep::examples::with_nodes;
+    use bench_sweep::examples::{example, with_nodes};
     use bench_sweep::record::RunRecord;
-    use bench_test::options::value::Value;
+
+    use super::*;
 
     #[test]
     fn each_parameter_has_a_panel_for_each_metric() {

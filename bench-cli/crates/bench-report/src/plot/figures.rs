@@ -1,16 +1,15 @@
 //! The plots of one sweep or of several: which ones apply, and what each shows.
 
 use anyhow::Context as _;
+use bench_runner::options::usage::UsageError;
+use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::analysis::breakdown::Breakdown;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::record::Quantile;
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
-use bench_test::options::usage::UsageError;
-use bench_test::parallel::{cores, in_parallel};
+use bench_sweep::spec::{Limits, Parameter};
 
 use super::levels::Levels;
 use super::page::Page;

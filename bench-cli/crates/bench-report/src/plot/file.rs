@@ -6,6 +6,8 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use anyhow::{Context as _, anyhow, ensure};
+use bench_runner::options::usage::UsageError;
+use bench_sweep::spec::names::distinct;
 use krilla::Document;
 use krilla::geom::Size;
 use krilla::page::PageSettings;
@@ -16,8 +18,6 @@ use resvg::usvg::{Options, Tree};
 
 use super::canvas::{has_glyph, without_notes};
 use super::style::{BOLD, FAMILY, REGULAR};
-use bench_sweep::spec::names::distinct;
-use bench_test::options::usage::UsageError;
 
 /// Writes the plot in the format of the file's extension: `.svg`, `.png` or `.pdf`.
 ///

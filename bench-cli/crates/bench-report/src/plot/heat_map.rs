@@ -4,22 +4,21 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
-use plotters::style::text_anchor::{HPos, Pos, VPos};
-
-use super::Content;
-use super::axes::truncate;
-use super::canvas::{Canvas, Note, Position, regular, text_width};
-use super::effects;
-use super::layout::{self, CHART_TITLE, Layout, MARGIN};
-use super::legend::{Entry, Legend, Symbol};
-use super::runs::nothing_to_draw;
-use super::style::{self, Colour, GRID, INK, Look, MUTED, VERMILION};
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::{Curve, Row};
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
+use plotters::style::text_anchor::{HPos, Pos, VPos};
+
+use super::axes::truncate;
+use super::canvas::{Canvas, Note, Position, regular, text_width};
+use super::layout::{self, CHART_TITLE, Layout, MARGIN};
+use super::legend::{Entry, Legend, Symbol};
+use super::runs::nothing_to_draw;
+use super::style::{self, Colour, GRID, INK, Look, MUTED, VERMILION};
+use super::{Content, effects};
 
 /// The maximum number of rows, and also of columns, in a heat map.
 const MAX_SIDE: usize = 40;
@@ -248,10 +247,11 @@ impl<'a> HeatMap<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use bench_runner::options::value::Value;
     use bench_sweep::analysis::{Conclusions, FitRange};
     use bench_sweep::examples::{example, with_max};
-    use bench_test::options::value::Value;
+
+    use super::*;
 
     #[test]
     fn the_region_has_the_configurations_that_pass() {

@@ -4,32 +4,30 @@
 use std::ops::Range;
 
 use anyhow::{bail, ensure};
-
-use super::Content;
-use super::axes::{self, Axes, Axis};
-use super::canvas::{RADIUS, bold, shortened};
-use super::chart::Chart;
-use super::key::{INDENT, KeyRow, KeySymbol};
-use super::layout::{self, Layout, MARGIN};
-
-use super::levels::Levels;
-use super::limits::LimitLine;
-use super::page::Page;
-use super::recommended::{self, Recommended};
-use super::runs::{self, RunPoint, note, nothing_to_draw};
-use super::shapes::{self, Point};
-use super::side_by_side;
-use super::style::{self, INK, Look};
-use super::verdicts::Strip;
-use crate::sentences::equation::{constant, equation, range_of_lines};
 use bench_harness::plural::count;
+use bench_runner::options::durations::milliseconds;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::least_squares::Line;
-use bench_test::options::durations::milliseconds;
+
+use super::axes::{self, Axes, Axis};
+use super::canvas::{RADIUS, bold, shortened};
+use super::chart::Chart;
+use super::key::{INDENT, KeyRow, KeySymbol};
+use super::layout::{self, Layout, MARGIN};
+use super::levels::Levels;
+use super::limits::LimitLine;
+use super::page::Page;
+use super::recommended::{self, Recommended};
+use super::runs::{self, RunPoint, note, nothing_to_draw};
+use super::shapes::{self, Point};
+use super::style::{self, INK, Look};
+use super::verdicts::Strip;
+use super::{Content, side_by_side};
+use crate::sentences::equation::{constant, equation, range_of_lines};
 
 /// The quantiles to plot, highest first to match the order of the curves. The 99th percentile is omitted
 /// because it would overlap the maximum.
@@ -374,14 +372,12 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_sweep::analysis::{Conclusions, FitRange};
-
+    use bench_sweep::examples::{example, failed, of_strategy, with_max};
+    use bench_sweep::record::Status;
     use node::StrategyKind;
 
-    use bench_sweep::examples::example;
-    use bench_sweep::examples::{failed, of_strategy, with_max};
-    use bench_sweep::record::Status;
+    use super::*;
 
     #[test]
     fn the_same_rows_give_the_same_picture() {

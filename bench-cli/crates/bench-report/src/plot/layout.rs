@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use bench_runner::output::wrap;
+use bench_sweep::analysis::{Series, names};
+use bench_sweep::record::RunRecord;
+
 use super::canvas::{Canvas, Font, bold, regular, text_width};
 use super::page::Page;
 use super::style::{INK, MUTED};
-use bench_sweep::analysis::{Series, names};
-use bench_sweep::record::RunRecord;
-use bench_test::output::wrap;
 
 /// Pixels between the plot's edges and its contents, and between charts side by side.
 pub const MARGIN: i32 = 28;

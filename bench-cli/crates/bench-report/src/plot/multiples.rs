@@ -29,10 +29,11 @@ fn prefix(name: &str, count: usize) -> Vec<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use bench_runner::options::value::Value;
     use bench_sweep::examples::example;
     use bench_sweep::record::RunRecord;
-    use bench_test::options::value::Value;
+
+    use super::*;
 
     fn sizes(a: usize, b: usize) -> Vec<usize> {
         let run = |(a, b): (usize, usize)| {

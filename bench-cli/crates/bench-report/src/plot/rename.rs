@@ -2,10 +2,10 @@
 
 use std::str::FromStr;
 
+use bench_runner::options::usage::UsageError;
 use bench_sweep::analysis::Series;
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::{distinct, first_names};
-use bench_test::options::usage::UsageError;
 
 /// Replaces the name of a series, or one of its comma-separated parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,8 +143,9 @@ impl Renamer<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_sweep::examples::with_nodes;
+
+    use super::*;
 
     fn renamed(renames: &[&str]) -> Result<Vec<String>, String> {
         let records = [with_nodes(5, 50, 1), with_nodes(9, 50, 1)];

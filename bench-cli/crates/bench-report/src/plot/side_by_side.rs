@@ -178,8 +178,8 @@ pub(super) fn draw(
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::value::Value;
     use bench_sweep::examples::example;
-    use bench_test::options::value::Value;
 
     use super::super::{latency, messages};
     use super::*;

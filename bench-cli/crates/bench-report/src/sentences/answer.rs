@@ -1,26 +1,23 @@
 //! The answer of a sweep in words. `sweep`, `tune`, `confirm`, `plot`, `report.html` and `summary.md` all print these.
 
-use bench_harness::plural::count;
-use bench_sweep::analysis::conclusions::{
-    Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Partitioned, Recommendation,
-};
-use bench_sweep::analysis::plan::Proposal;
-use bench_sweep::analysis::runs::Cuts;
-use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
-use bench_sweep::spec::{Parameter, RunSpec};
-use bench_test::options::shell;
+use std::path::Path;
 
-use super::no_answer::{no_answer, obstacle, timeouts_tried};
-use super::unfinished;
-use super::{cause, forecast, storm};
-use bench_sweep::analysis::conclusions::{Objection, Rejection};
+use bench_harness::plural::count;
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
+use bench_sweep::analysis::conclusions::{
+    Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Objection, Partitioned, Recommendation, Rejection,
+};
 use bench_sweep::analysis::passing::Judgement;
-use bench_sweep::analysis::plan::Abridged;
-use bench_sweep::analysis::runs::{FailureKind, Searcher};
+use bench_sweep::analysis::plan::{Abridged, Proposal};
+use bench_sweep::analysis::runs::{Cuts, FailureKind, Searcher};
+use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::{distinct, first_names};
-use bench_test::options::usage::PROGRAM;
-use std::path::Path;
+use bench_sweep::spec::{Parameter, RunSpec};
+
+use super::no_answer::{no_answer, obstacle, timeouts_tried};
+use super::{cause, forecast, storm, unfinished};
 
 /// The most recommendations, over all limits and scenarios.
 const MAX_DECISIONS: usize = 6;

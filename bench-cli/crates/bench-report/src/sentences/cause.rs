@@ -1,10 +1,9 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
+use bench_runner::causes::{Explanation, Habit};
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 use bench_sweep::record::RunRecord;
-
-use bench_test::causes::{Explanation, Habit};
 
 use super::answer::values;
 

@@ -1,12 +1,11 @@
 //! What a node without a batch timeout needs, and what a batcher or another topology would give.
 
-use bench_sweep::analysis::Goal;
-use bench_sweep::analysis::MetricDef;
+use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision};
 use bench_sweep::analysis::plan::{Abridged, TIMER};
+use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
-use bench_test::options::usage::PROGRAM;
 
 use super::answer::{Line, failures_at, latencies, values};
 use super::{cause, no_answer};
@@ -196,6 +195,6 @@ fn tree_sentence(forecast: &Conclusions<'_>) -> Option<String> {
 
 /// Returns the command that repeats the sweep in `folder` as a new one, with further `flags`.
 pub fn repeat_command(folder: &std::path::Path, flags: &[String]) -> String {
-    use bench_test::options::shell;
+    use bench_runner::options::shell;
     format!("{PROGRAM} sweep --spec {} {}", shell::path(folder), shell::join(flags))
 }

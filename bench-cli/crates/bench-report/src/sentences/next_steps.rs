@@ -1,14 +1,14 @@
 //! The commands that would tell more about a sweep.
 
-use bench_sweep::analysis::advice::{NextSweep, PROOF};
-use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
-use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
 use std::time::Duration;
 
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
+use bench_sweep::analysis::advice::{NextSweep, PROOF};
+use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
 use bench_sweep::analysis::runs::FailureKind;
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// The spec and the folder of a sweep, from which follow-up commands are built.
 #[derive(Clone, Copy, Debug)]

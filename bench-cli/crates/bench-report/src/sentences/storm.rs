@@ -1,10 +1,10 @@
 //! The verdict on a node whose first run was stopped because of its messages.
 
+use bench_runner::runner::budget::Ending;
 use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
-use bench_test::runner::budget::Ending;
 
 /// Says what the run proves, and what to do. Returns `None` unless a storm has ended the sweep.
 pub fn verdict(runs: &SweepRuns, limits: &Limits) -> Option<String> {

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::RunCount;
 use bench_sweep::spec::Limits;
-use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
 
 use super::answer::Line;
 use super::next_steps::limit_flags;

@@ -1,11 +1,11 @@
 //! The table of `bench-cli confirm`: predictions for recommended configurations, next to fresh runs of them.
 
 use bench_harness::plural::count;
+use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
-use bench_test::output::sheet::Sheet;
 
 use super::cells::spread;
 
@@ -111,12 +111,10 @@ pub const LEGEND: &str =
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::Advice;
+    use bench_sweep::analysis::{Advice, Warning};
     use bench_sweep::examples::{example, failed, with_max};
     use bench_sweep::record::Status;
     use bench_sweep::spec::Limits;
-
-    use bench_sweep::analysis::Warning;
 
     use super::*;
     use crate::confirm::markdown;

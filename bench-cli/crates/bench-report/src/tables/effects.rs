@@ -1,8 +1,8 @@
 //! The table of how much each parameter matters.
 
+use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::effects::Effects;
-use bench_test::output::sheet::Sheet;
 
 /// The legend of the table of effects.
 pub const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \

@@ -1,16 +1,16 @@
 //! The main table of a sweep: a row for each configuration, with its medians and verdicts.
 
-use bench_sweep::analysis::conclusions::Row;
+use std::time::Duration;
+
+use bench_runner::output::sheet::Sheet;
+use bench_sweep::analysis::conclusions::{Curve, Row, RowVerdict};
+use bench_sweep::analysis::passing::Judgement;
 use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::analysis::{Conclusions, MetricDef, Series};
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
-use bench_test::output::sheet::Sheet;
-use std::time::Duration;
 
 use super::cells::axis_title;
-use bench_sweep::analysis::conclusions::{Curve, RowVerdict};
-use bench_sweep::analysis::passing::Judgement;
 
 /// The title of the column that compares measured messages with the message model.
 pub const ABOVE_MODEL: &str = "above model";

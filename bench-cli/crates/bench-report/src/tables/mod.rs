@@ -9,10 +9,9 @@ mod front;
 pub(crate) mod medians;
 pub(crate) mod ranking;
 
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::Series;
+use bench_runner::output::sheet::Sheet;
+use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::Limits;
-use bench_test::output::sheet::Sheet;
 
 use crate::sentences::{self, failures};
 
@@ -110,15 +109,16 @@ fn of_one_sweep(conclusions: &Conclusions<'_>) -> Vec<Part> {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+    use std::time::Duration;
+
+    use bench_sweep::analysis::Series;
     use bench_sweep::examples::{example, failed, with_max, with_nodes};
     use bench_sweep::record::Status;
 
     use super::*;
     use crate::Sweep;
     use crate::summary::{points, spread, text};
-    use bench_sweep::analysis::Series;
-    use std::path::Path;
-    use std::time::Duration;
 
     #[test]
     fn a_summary_shows_points_fits_and_failures() {

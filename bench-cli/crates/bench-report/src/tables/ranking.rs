@@ -1,12 +1,12 @@
 //! The table of several sweeps, each at its own answer.
 
+use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::ranking::{COSTS, Entry, Ranking};
 use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
-use bench_test::output::sheet::Sheet;
 
 use super::medians;
 

@@ -1,7 +1,7 @@
 //! Explains the latency of a series by the routes of its values.
 
 use bench_harness::settings::{Faults, Settings};
-use bench_test::routes::{self, Followed, MessageUses, Routes};
+use bench_runner::routes::{self, Followed, MessageUses, Routes};
 
 use super::{Fit, MetricDef, Series};
 use crate::record::RunRecord;
@@ -200,7 +200,7 @@ fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
-    use bench_test::routes::{Cost, Slowest};
+    use bench_runner::routes::{Cost, Slowest};
 
     use super::*;
     use crate::examples::example;

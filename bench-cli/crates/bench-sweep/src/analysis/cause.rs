@@ -1,6 +1,6 @@
 //! The cause of a run's failure, or of a limit that it misses.
 
-use bench_test::causes::{Explanation, Miss};
+use bench_runner::causes::{Explanation, Miss};
 
 use super::{Goal, MetricDef};
 use crate::record::RunRecord;

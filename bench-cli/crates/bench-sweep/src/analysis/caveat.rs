@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use bench_test::spacing::evenly_spaced;
+use bench_runner::spacing::evenly_spaced;
 
 use super::fit::{Fit, within};
 use super::{Line, Series};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use bench_harness::plural::count;
-use bench_test::judge::few_operations;
-use bench_test::options::engine::{ClockKind, EngineKind};
+use bench_runner::judge::few_operations;
+use bench_runner::options::engine::{ClockKind, EngineKind};
 
 use super::series::Series;
 use super::warning::{Subject, Warning};

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use bench_test::options::durations::milliseconds;
+use bench_runner::options::durations::milliseconds;
 
 use super::advice::Advice;
 use super::fit::Fits;

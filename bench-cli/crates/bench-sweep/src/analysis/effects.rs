@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 
 use super::metric::Metric;
 use super::series::Series;
@@ -361,7 +361,7 @@ fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests:
 
 #[cfg(test)]
 mod tests {
-    use bench_test::options::value::Value;
+    use bench_runner::options::value::Value;
     use chacha20::ChaCha8Rng;
     use rand::{RngExt as _, SeedableRng as _};
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use bench_test::options::durations::{DefaultUnit, milliseconds, parse_duration};
+use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration};
 
 use super::series::Series;
 use crate::model::LatencyModel;

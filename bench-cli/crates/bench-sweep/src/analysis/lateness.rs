@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
-use bench_test::options::durations::milliseconds;
-use bench_test::options::engine::EngineKind;
-use bench_test::runner::lateness::{self, MAX_HOPS};
+use bench_runner::options::durations::milliseconds;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::runner::lateness::{self, MAX_HOPS};
 
 use super::MetricDef;
 use crate::record::RunRecord;
@@ -89,9 +89,8 @@ pub(super) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::analysis::Metric;
     use crate::analysis::advice::{Verdict, assess};
-    use crate::analysis::{Series, Warning};
+    use crate::analysis::{Metric, Series, Warning};
     use crate::examples::with_max;
     use crate::record::Status;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_test::options::durations::milliseconds;
+use bench_runner::options::durations::milliseconds;
 
 use super::metric_table::MetricDef;
 use crate::record::RunRecord;

@@ -1,11 +1,11 @@
 //! The one table of metrics. Tables, `summary.csv`, `benchmark.json` and `--fail-if` all iterate over it.
 
 use bench_harness::settings::WorkloadKind;
+use bench_runner::options::durations::milliseconds;
 
 use crate::record::columns::{self, Column};
 use crate::record::{Quantile, RunRecord};
 use crate::stats::median::Spread;
-use bench_test::options::durations::milliseconds;
 
 /// A quantity that is measured in each run. Lower is better.
 #[derive(Debug)]

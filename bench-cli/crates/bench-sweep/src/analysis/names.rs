@@ -1,8 +1,8 @@
 //! Text descriptions of runs, their settings, and the differences between sweeps.
 
 use bench_harness::settings::Settings;
-use bench_test::options::setting_table::{SettingDef, ValueKind};
-use bench_test::options::value::Value;
+use bench_runner::options::setting_table::{SettingDef, ValueKind};
+use bench_runner::options::value::Value;
 
 use crate::record::{Quantile, RunRecord};
 use crate::spec::Parameter;

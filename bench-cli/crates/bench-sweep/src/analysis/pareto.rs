@@ -14,7 +14,7 @@
 use std::collections::{HashMap, HashSet};
 
 use bench_harness::settings::Settings;
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 
 use super::metric::Metric;
 use super::series::{Point, Series};

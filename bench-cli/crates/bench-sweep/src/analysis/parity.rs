@@ -1,7 +1,7 @@
 //! Checks that an engine reproduces the results of a reference engine, such as real Maelstrom. Series are
 //! paired as in [`compare`](super::compare), and their medians must agree within a tolerance.
 
-use bench_test::options::engine::ClockKind;
+use bench_runner::options::engine::ClockKind;
 use node::StrategyKind;
 
 use super::compare::{Pair, pairs};
@@ -119,8 +119,9 @@ impl<'a> Parity<'a> {
 
 #[cfg(test)]
 mod tests {
-    use bench_test::options::engine::EngineKind;
     use std::time::Duration;
+
+    use bench_runner::options::engine::EngineKind;
 
     use super::*;
     use crate::examples::{example, failed};

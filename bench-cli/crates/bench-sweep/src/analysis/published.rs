@@ -1,8 +1,8 @@
 //! Other people's results for challenges 3d and 3e, each with a source. Includes both the numbers that the
 //! authors published and our own measurements of their nodes on one machine.
 
-use bench_test::options::durations::milliseconds;
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::durations::milliseconds;
+use bench_runner::options::engine::EngineKind;
 use serde::Deserialize;
 
 use crate::spec::Limits;

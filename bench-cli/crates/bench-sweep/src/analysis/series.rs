@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use bench_harness::settings::WorkloadKind;
-use bench_test::options::durations::milliseconds;
-use bench_test::options::setting_table::SettingDef;
-use bench_test::options::value::{Number, Value};
+use bench_runner::options::durations::milliseconds;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::value::{Number, Value};
 use node::StrategyKind;
 
 use super::conclusions::routes;

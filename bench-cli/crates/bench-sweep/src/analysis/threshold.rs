@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 
 use super::{MetricDef, Series};
 use crate::record::columns::{Cell, Column};

@@ -5,18 +5,14 @@ use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::{are, count};
-use bench_test::options::shell;
-use bench_test::options::usage::UsageError;
+use bench_runner::options::shell;
+use bench_runner::options::usage::UsageError;
 
-use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
-use super::sweep::{KeptNode, folder, ledger};
-use crate::analysis::Series;
-use crate::analysis::SweepRuns;
-use crate::analysis::advice::AIMS;
-use crate::analysis::advice::BestConfiguration;
+use super::sweep::{KeptNode, StoredSweep, folder, ledger};
+use crate::analysis::advice::{AIMS, BestConfiguration};
 use crate::analysis::runs::RunCount;
-use crate::analysis::{Conclusions, Metric, View, conclude};
+use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 

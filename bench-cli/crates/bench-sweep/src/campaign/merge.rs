@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_test::options::engine::EngineKind;
-use bench_test::options::start_date::StartDate;
-use bench_test::text;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::start_date::StartDate;
+use bench_runner::text;
 
 use super::sweep::folder::{add_distributions, build_in, files_in, label, spec_in, write_spec};
 use super::sweep::ledger::{self, Ledger};

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::ensure;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::value::Value;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::sweep::StoredSweep;

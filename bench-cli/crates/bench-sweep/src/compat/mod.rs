@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use bench_test::runner::budget::{Ending, Tally};
-use bench_test::spacing::evenly_spaced;
+use bench_runner::runner::budget::{Ending, Tally};
+use bench_runner::spacing::evenly_spaced;
 
 use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;

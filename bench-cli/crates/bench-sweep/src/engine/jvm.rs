@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use bench_test::program::on_path;
+use bench_runner::program::on_path;
 
 use super::locate::Launcher;
 

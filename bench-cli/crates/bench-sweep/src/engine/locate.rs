@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::{env, io};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_test::program::is_executable;
+use bench_runner::program::is_executable;
 use zip::ZipArchive;
 use zip::result::ZipError;
 
@@ -186,9 +186,10 @@ fn script(program: PathBuf, origin: &str) -> Launcher {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
 
     fn put(path: PathBuf, mode: u32) -> PathBuf {
         fs::create_dir_all(path.parent().unwrap()).unwrap();

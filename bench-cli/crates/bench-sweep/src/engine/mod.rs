@@ -1,7 +1,7 @@
 //! Executes single runs: an [`Engine`] turns a [`RunRequest`] into an [`Outcome`].
 //!
 //! The [`Backend`] selects the mechanism. [`child`] spawns `maelstrom test` or `bench-cli test` (which is
-//! [`bench_test::runner`], in real or simulated time). [`in_process`] simulates the bundled node in this
+//! [`bench_runner::runner`], in real or simulated time). [`in_process`] simulates the bundled node in this
 //! process. [`programs`] finds the executables to spawn, and [`locate`] finds Maelstrom.
 
 pub mod child;
@@ -17,17 +17,16 @@ use std::ffi::OsString;
 use std::future::Future;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bench_harness::named;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::NodeCommand;
-use bench_test::options::engine::{ClockKind, EngineKind};
-use bench_test::parallel::cores;
-use bench_test::runner::SIMULATOR_REVISION;
+use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::parallel::cores;
+use bench_runner::runner::SIMULATOR_REVISION;
 use tokio::sync::mpsc;
 
 use self::locate::Launcher;
@@ -78,12 +77,12 @@ impl EngineResult {
         self
     }
 
-    fn with_causes(mut self, causes: bench_test::causes::Causes) -> EngineResult {
+    fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
         Distribution::set_causes(&mut self.distribution, causes);
         self
     }
 
-    fn with_tally(mut self, tally: Option<bench_test::runner::budget::Tally>) -> EngineResult {
+    fn with_tally(mut self, tally: Option<bench_runner::runner::budget::Tally>) -> EngineResult {
         Distribution::set_tally(&mut self.distribution, tally);
         self
     }

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, anyhow, ensure};
 use bench_harness::settings::NodeCommand;
-use bench_test::options::engine::ClockKind;
-use bench_test::program::{Unrunnable, is_executable};
+use bench_runner::options::engine::ClockKind;
+use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
 use super::locate::{Launcher, Places};

@@ -6,11 +6,11 @@ use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::settings::Settings;
 use bench_harness::verdict;
-use bench_test::causes::Causes;
-use bench_test::judge::Findings;
-use bench_test::routes;
-use bench_test::runner::budget::Tally;
-use bench_test::store::journal::Journal;
+use bench_runner::causes::Causes;
+use bench_runner::judge::Findings;
+use bench_runner::routes;
+use bench_runner::runner::budget::Tally;
+use bench_runner::store::journal::Journal;
 
 use super::in_process::SimulatedRun;
 use super::{EngineResult, RunRequest};

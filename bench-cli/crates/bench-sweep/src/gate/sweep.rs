@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use bench_harness::plural::{are, count};
-use bench_test::options::engine::ClockKind;
-use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
 
 use super::{Checks, Command, MAX_NAMED};
 use crate::analysis::SweepRuns;

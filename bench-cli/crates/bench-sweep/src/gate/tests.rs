@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use bench_test::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::engine::{ClockKind, EngineKind};
 use node::StrategyKind;
 use proptest::prelude::*;
 

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
 use bench_harness::plural::count;
-use bench_test::parallel;
-use bench_test::system::IS_LINUX;
+use bench_runner::parallel;
+use bench_runner::system::IS_LINUX;
 
 use super::{Finding, Severity};
 
@@ -83,7 +83,7 @@ fn assess_timers(median: Duration) -> Finding {
         return Finding::fine("timers", text);
     }
     let text = format!("{text}; measured latencies include that delay");
-    let remedy = match bench_test::runner::probe::can_simulate() {
+    let remedy = match bench_runner::runner::probe::can_simulate() {
         Ok(()) => "stop other programs on this machine, or use --engine simulated",
         Err(_) => "stop other programs on this machine",
     };

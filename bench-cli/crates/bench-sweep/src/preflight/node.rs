@@ -1,13 +1,13 @@
 //! Checks that the node's program starts, answers `init`, and handles the workload's requests.
 
 use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
-use bench_test::error::RunError;
-use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
-use bench_test::program::{self, Unrunnable};
-use bench_test::runner::probe;
-use bench_test::runner::probe::Refusal;
-use bench_test::store::abort::on_one_line;
+use bench_runner::error::RunError;
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::program::{self, Unrunnable};
+use bench_runner::runner::probe;
+use bench_runner::runner::probe::Refusal;
+use bench_runner::store::abort::on_one_line;
 
 use super::Finding;
 use crate::engine::programs::Programs;
@@ -159,11 +159,12 @@ fn manual_command(node: &NodeCommand, names: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::preflight::Severity;
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
     use std::process::Command;
+
+    use super::*;
+    use crate::preflight::Severity;
 
     /// Writes `text` as a node program. The returned folder must outlive the command.
     fn node(text: &[u8], mode: u32) -> (tempfile::TempDir, NodeCommand) {

@@ -2,8 +2,8 @@
 
 use std::process::{Command, Stdio};
 
-use bench_test::program::on_path;
-use bench_test::system::IS_LINUX;
+use bench_runner::program::on_path;
+use bench_runner::system::IS_LINUX;
 
 use super::{Finding, maelstrom};
 use crate::engine::locate::{Launcher, java_complaint};

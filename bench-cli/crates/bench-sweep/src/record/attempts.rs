@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
 use bench_harness::named;
-use bench_test::text;
+use bench_runner::text;
 
 use super::lines::Lines;
 use super::parameter_columns::ParameterColumns;

@@ -1,6 +1,6 @@
 //! `causes.csv`: the habits that the messages of a run prove. A run without any has no row.
 
-use bench_test::causes::{Causes, Explanation, Habit};
+use bench_runner::causes::{Causes, Explanation, Habit};
 
 use super::RunRecord;
 use super::cell::{self, Cell};

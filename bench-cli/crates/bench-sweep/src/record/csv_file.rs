@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use bench_test::text;
+use bench_runner::text;
 
 use super::lines::{Lines, is_torn_header};
 use super::parameter_columns::ParameterColumns;

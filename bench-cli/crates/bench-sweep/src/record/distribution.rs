@@ -6,9 +6,9 @@ use std::path::Path;
 use std::{fs, io};
 
 use anyhow::{Context as _, anyhow};
-use bench_test::causes::Causes;
-use bench_test::routes::Followed;
-use bench_test::runner::budget::Tally;
+use bench_runner::causes::Causes;
+use bench_runner::routes::Followed;
+use bench_runner::runner::budget::Tally;
 
 use super::parameter_columns::ParameterColumns;
 use super::side_table::{self, SideRow, SideTable};

@@ -32,34 +32,33 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
+pub use bench_harness::checker::Validity;
 use bench_harness::checker::operation_latencies;
 use bench_harness::checker::set_full::Quantiles;
 use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
 use bench_harness::settings::Settings;
-use bench_test::causes::Causes;
-use bench_test::judge::{Answer, Cause, Evidence, Finding, Findings, Policy, judge};
-use bench_test::options::engine::ClockKind;
-use bench_test::options::engine::EngineKind;
-use bench_test::store::abort::on_one_line;
-use jiff::Timestamp;
-use node::StrategyKind;
-
-pub(crate) use self::load::Load;
-pub(crate) use self::missing::MaybeMissing;
-use crate::spec::RunSpec;
-use crate::spec::backend::Backend;
-pub use bench_harness::checker::Validity;
+use bench_runner::causes::Causes;
+use bench_runner::judge::{Answer, Cause, Evidence, Finding, Findings, Policy, judge};
+use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::store::abort::on_one_line;
 #[doc(hidden)]
 pub use causes::CAUSES_FILE;
 pub use distribution::Distribution;
+use jiff::Timestamp;
+use node::StrategyKind;
 pub use results::Metrics;
 #[doc(hidden)]
 pub use routes::ROUTES_FILE;
 #[doc(hidden)]
 pub use tallies::TALLIES_FILE;
 pub(crate) use tallies::max_operations;
+
+pub(crate) use self::load::Load;
+pub(crate) use self::missing::MaybeMissing;
+use crate::spec::RunSpec;
+use crate::spec::backend::Backend;
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 
 use super::cell::Cell;
 use super::{RunRecord, cell, localized};

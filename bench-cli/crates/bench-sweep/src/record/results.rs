@@ -9,12 +9,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
-
-use super::{MaybeMissing as _, StableLatencies, Validity, results_edn};
 use bench_harness::edn::Value;
 use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
-use bench_test::text;
+use bench_runner::text;
+
+use super::{MaybeMissing as _, StableLatencies, Validity, results_edn};
 
 /// The limit on the file size. The results of a challenge run take about 30 kB.
 const MAX_BYTES: u64 = 64 << 20;

@@ -1,6 +1,6 @@
 //! `routes.csv`: where the time and the messages of each run of `broadcast` went.
 
-use bench_test::routes::{Cost, Followed, MessageUses, Routes, Slowest};
+use bench_runner::routes::{Cost, Followed, MessageUses, Routes, Slowest};
 
 use super::RunRecord;
 use super::cell::{self, Cell};

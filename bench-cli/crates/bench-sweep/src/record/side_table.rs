@@ -11,7 +11,7 @@ use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_harness::plural::count;
-use bench_test::text;
+use bench_runner::text;
 
 use super::lines::{self, Lines};
 use super::parameter_columns::ParameterColumns;

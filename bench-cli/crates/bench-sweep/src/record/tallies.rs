@@ -1,7 +1,7 @@
 //! `tallies.csv`: the messages of short runs and of storms, and what they say about a whole run.
 
 use bench_harness::settings::Settings;
-use bench_test::runner::budget::Tally;
+use bench_runner::runner::budget::Tally;
 
 use super::side_table::SideRow;
 use super::{RunRecord, Status, cell};

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use bench_harness::settings::Settings;
-use bench_test::options::batcher::BATCHER_VARIABLE;
-use bench_test::options::node::Node;
-use bench_test::options::shell;
-use bench_test::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
+use bench_runner::options::batcher::BATCHER_VARIABLE;
+use bench_runner::options::node::Node;
+use bench_runner::options::shell;
+use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
 
 use super::file::DEFAULT_BATCH_TIMEOUTS;
 use super::limits::Limits;
@@ -113,7 +113,7 @@ impl SweepSpec {
 mod tests {
     use std::time::Duration;
 
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

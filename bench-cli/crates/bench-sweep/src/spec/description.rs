@@ -11,12 +11,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::start_date::StartDate;
-use bench_test::options::value::Value;
-use bench_test::options::value_list::ValueList;
-use bench_test::source::{Anchor, Recipe};
-use bench_test::text;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::start_date::StartDate;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
+use bench_runner::text;
+use bench_source::{Anchor, Recipe};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use toml::Spanned;

@@ -1,17 +1,18 @@
 //! Upper limits on a run's metrics, from a Gossip Glomers challenge or from the user.
 
-use bench_harness::settings::Settings;
-use bench_test::challenge::{Challenge, EfficiencyLimits, RunLimits, Stage};
-use bench_test::options::setting_table::SettingDef;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::analysis::{Goal, MetricDef};
-use crate::spec::run::are_known;
+use bench_harness::settings::Settings;
+use bench_runner::challenge::{Challenge, EfficiencyLimits, RunLimits, Stage};
+use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::analysis::{Goal, MetricDef};
+use crate::spec::run::are_known;
 
 /// Exclusive upper limits on a run's metrics. `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]

@@ -14,7 +14,7 @@
 //! | [`names`] | unique names for runs, series and directories |
 //! | [`command`] | a sweep as a command line |
 //!
-//! Settings, values and the syntax of lists are defined in [`bench_test::options`].
+//! Settings, values and the syntax of lists are defined in [`bench_runner::options`].
 
 pub(crate) mod backend;
 pub mod command;
@@ -29,10 +29,10 @@ pub(crate) mod sample;
 mod seed;
 pub mod shard;
 pub mod sweep;
-pub use bench_test::options::template;
+pub use bench_runner::options::template;
 pub(crate) mod test_command;
 
-pub use bench_test::options::node::Node;
+pub use bench_runner::options::node::Node;
 pub use limits::Limits;
 pub use names::Names;
 pub use parameter::Parameter;

@@ -157,7 +157,7 @@ pub fn distinct<T: Ord + Clone>(values: impl IntoIterator<Item = T>) -> Vec<T> {
 mod tests {
     use std::time::Duration;
 
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

@@ -3,12 +3,12 @@
 use std::hash::{Hash, Hasher};
 
 use anyhow::{Context as _, Error, bail, ensure};
-use bench_test::options::durations::{DefaultUnit, milliseconds};
-use bench_test::options::list;
-use bench_test::options::list::Choice;
-use bench_test::options::setting_table::{SettingDef, ValueKind, spaced};
-use bench_test::options::usage::UsageError;
-use bench_test::options::value::Value;
+use bench_runner::options::durations::{DefaultUnit, milliseconds};
+use bench_runner::options::list;
+use bench_runner::options::list::Choice;
+use bench_runner::options::setting_table::{SettingDef, ValueKind, spaced};
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::run::RunSpec;

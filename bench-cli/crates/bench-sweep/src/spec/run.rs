@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use crate::spec::backend::Backend;
 use bench_harness::settings::Settings;
-use bench_test::options::batcher::{self, WITH_A_BATCHER};
-use bench_test::options::engine::EngineKind;
-use bench_test::options::node::Node;
-use bench_test::options::shell;
-use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
-use bench_test::options::value::Value;
+use bench_runner::options::batcher::{self, WITH_A_BATCHER};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::node::Node;
+use bench_runner::options::shell;
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
+use bench_runner::options::value::Value;
 use node::StrategyKind;
+
+use crate::spec::backend::Backend;
 
 /// The complete description of one run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -4,9 +4,10 @@ use std::fmt;
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
+use bench_runner::as_text;
+
 use super::run::RunSpec;
 use super::sweep::SweepSpec;
-use bench_test::as_text;
 
 /// One of several parts of a sweep, numbered from 1: `3/16` is the third of 16.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -105,7 +106,7 @@ mod tests {
     use std::collections::HashSet;
     use std::time::Duration;
 
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

@@ -2,13 +2,12 @@
 
 use std::path::PathBuf;
 
-use bench_harness::settings::Nemesis;
-use bench_harness::settings::Settings;
-use bench_test::challenge::{Challenge, maelstrom_defaults};
-use bench_test::options::engine::EngineKind;
-use bench_test::options::node::Node;
-use bench_test::options::shell;
-use bench_test::options::usage::{differing_flags, node_flags};
+use bench_harness::settings::{Nemesis, Settings};
+use bench_runner::challenge::{Challenge, maelstrom_defaults};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::node::Node;
+use bench_runner::options::shell;
+use bench_runner::options::usage::{differing_flags, node_flags};
 
 use super::parameter::BATCH_TIMEOUT;
 use super::{Limits, SweepSpec};

@@ -7,8 +7,8 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use bench_test::process::capabilities;
-use bench_test::process::group::ProcessGroup;
+use bench_runner::process::capabilities;
+use bench_runner::process::group::ProcessGroup;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::{TimeVal, TimeValLike as _};
 use rustix::process::Signal;

@@ -1,10 +1,10 @@
 //! Warnings about flags of `test` and `soak` that are accepted, but cannot take effect.
 
 use bench_harness::settings::{NodeCommand, Settings};
+use bench_runner::options::setting_table::SettingDef;
 
 use super::node_args::NodeArgs;
 use super::settings_args::SettingsArgs;
-use crate::options::setting_table::SettingDef;
 
 /// Warns of each given setting that affects none of the `runs`.
 pub(super) fn settings(args: &SettingsArgs, runs: &[&Settings]) -> Vec<String> {

@@ -4,19 +4,16 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, Settings};
+use bench_runner::options::batcher::BATCHER_VARIABLE;
+use bench_runner::options::durations::DefaultUnit;
+use bench_runner::options::list::{self, Choice};
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::template::{self, BATCH_TIMEOUT};
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer};
 use clap::{ArgGroup, Args};
 
-use super::shared::BatcherArgs;
-use super::shared::{BuildArgs, LaunchArgs, SourceArgs, variable};
-use crate::options::batcher::BATCHER_VARIABLE;
-use crate::options::durations::DefaultUnit;
-use crate::options::list::{self, Choice};
-use crate::options::setting_table::SettingDef;
-use crate::options::template::{self, BATCH_TIMEOUT};
-use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use crate::source::Found;
-use crate::source::Timer;
-use crate::source::{Conditions, Effort, Profile, Purpose, Recipe, Source};
+use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]

@@ -5,22 +5,22 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bench_harness::settings::{FaultKind, Faults, Settings};
+use bench_runner::challenge::{self, Challenge, workload_settings};
+use bench_runner::config::{DATA_VARIABLE, ensure_valid_settings};
+use bench_runner::options::durations::DefaultUnit;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value_list::ValueList;
+use bench_runner::parallel::cores;
+use bench_source::Purpose;
 use clap::{Arg, Args};
 
 use super::no_effect;
 use super::node_args::NodeArgs;
 use super::settings_args::{SettingsArgs, positive};
 use super::shared::{BuildArgs, ClockArgs, VerbosityArgs};
-use crate::challenge::{self, Challenge, workload_settings};
-use crate::config::{DATA_VARIABLE, ensure_valid_settings};
-use crate::options::durations::DefaultUnit;
-use crate::options::engine::EngineKind;
-use crate::options::setting_table::SettingDef;
-use crate::options::usage::UsageError;
-use crate::options::value_list::ValueList;
-use crate::parallel::cores;
 use crate::search::{Explorer, Search, tactic_named};
-use crate::source::Purpose;
 
 /// How long a search runs if neither `--for` nor `--runs` is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -205,10 +205,10 @@ impl SearchArgs {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::config::TestConfig;
     use clap::FromArgMatches as _;
 
     use super::*;
-    use crate::config::TestConfig;
     use crate::flags::test_args::Invocation;
     use crate::search::Trial;
     use crate::suite::TestCase;

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use anyhow::bail;
 use bench_harness::settings::Settings;
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value_list::ValueList;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-
-use crate::options::durations::{DefaultUnit, parse_duration};
-use crate::options::setting_table::SettingDef;
-use crate::options::usage::UsageError;
-use crate::options::value_list::ValueList;
 
 /// The settings given on the command line. Each may be a list; numbers and durations may be ranges.
 #[derive(Clone, Debug, Default)]

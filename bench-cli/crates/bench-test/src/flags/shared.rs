@@ -5,15 +5,15 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
+use bench_runner::challenge::RunLimits;
+use bench_runner::errln;
+use bench_runner::options::durations::DefaultUnit;
+use bench_runner::options::engine::EngineKind;
+use bench_source::Vary;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::settings_args::positive;
-use crate::challenge::RunLimits;
-use crate::errln;
-use crate::options::durations::DefaultUnit;
-use crate::options::engine::EngineKind;
-use crate::source::Vary;
 
 /// The flags that give the node its arguments and its environment. Their placeholders are not yet checked.
 #[derive(Clone, Debug, Args)]

@@ -9,6 +9,16 @@ use anyhow::{Context as _, bail, ensure};
 use bench_harness::network::latency;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Noise, Settings, node_names};
+use bench_runner::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
+use bench_runner::config::{CrashPoint, TestConfig, Verbosity};
+use bench_runner::error::RunError;
+use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::start_date::StartDate;
+use bench_runner::options::usage::{UsageError, random_seed};
+use bench_runner::signals::SIGNAL_EXIT_BASE;
+use bench_runner::text;
+use bench_source::Purpose;
 use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum};
@@ -17,19 +27,8 @@ use super::node_args::NodeArgs;
 use super::settings_args::{self, SettingsArgs};
 use super::shared::{BuildArgs, ClockArgs, OwnLimitArgs, VerbosityArgs};
 use super::{no_effect, refusal};
-use crate::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
-use crate::config::Verbosity;
-use crate::config::{CrashPoint, TestConfig};
-use crate::error::RunError;
-use crate::options::engine::{ClockKind, EngineKind};
-use crate::options::setting_table::SettingDef;
-use crate::options::start_date::StartDate;
-use crate::options::usage::{UsageError, random_seed};
-use crate::signals::SIGNAL_EXIT_BASE;
-use crate::source::Purpose;
 use crate::suite::plan_file::PlanFile;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
-use crate::text;
 
 /// The maximum width of help texts, in columns.
 pub const HELP_WIDTH: usize = 100;
@@ -142,7 +141,7 @@ impl Invocation {
                 EarlyExit { status, ..EarlyExit::from(error) }
             })?;
         if args.node_flags.source.source.is_some() && args.clock()? == ClockKind::Real {
-            crate::runner::probe::warm_up([&node], &node_names(settings.node_count));
+            bench_runner::runner::probe::warm_up([&node], &node_names(settings.node_count));
         }
         let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
         args.start_date.or(implied_date).unwrap_or_default().apply_to(&mut node);

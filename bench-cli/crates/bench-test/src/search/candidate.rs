@@ -5,12 +5,11 @@ use std::sync::Arc;
 
 use bench_harness::schedule::Plan;
 use bench_harness::settings::Settings;
+use bench_runner::challenge::{Challenge, Stage, maelstrom_defaults};
 
 use super::Trial;
 use super::aimed::Probes;
 use super::strategy::Strategy;
-use crate::challenge::maelstrom_defaults;
-use crate::challenge::{Challenge, Stage};
 
 /// One run of a search.
 #[derive(Clone, Debug)]

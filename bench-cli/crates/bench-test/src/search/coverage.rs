@@ -38,7 +38,7 @@ struct Source {
 
 impl Source {
     fn read(path: &Path) -> Source {
-        Source::new(&path.to_string_lossy(), &crate::text::read(path).unwrap_or_default())
+        Source::new(&path.to_string_lossy(), &bench_runner::text::read(path).unwrap_or_default())
     }
 
     fn new(path: &str, text: &str) -> Source {

@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings, WorkloadKind};
+use bench_runner::challenge::{Challenge, Stage};
 
 use super::Trial;
 use super::candidate::Candidate;
-use super::explorer::CHEAP_RUNS;
-use super::explorer::Explorer;
+use super::explorer::{CHEAP_RUNS, Explorer};
 use super::knowledge::Knowledge;
 use super::strategy::{Spending, Strategy};
 use super::tactics::Tactics;
-use crate::challenge::{Challenge, Stage};
 
 const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
 

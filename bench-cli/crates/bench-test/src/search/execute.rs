@@ -2,6 +2,13 @@
 
 use std::sync::atomic::Ordering;
 
+use bench_runner::config::TestConfig;
+use bench_runner::error::RunError;
+use bench_runner::judge::{Circumstance, Judgement};
+use bench_runner::options::engine::ClockKind;
+use bench_runner::parallel::in_parallel;
+use bench_runner::program::folder::{scratch_folder, temporary_folder};
+use bench_runner::runner::{self, RunControl};
 use simtime::Coverage;
 
 use super::FailedTrial;
@@ -11,13 +18,6 @@ use super::explorer::Session;
 use super::failure::{self, Failure};
 use super::knowledge::Observation;
 use super::ledger::ScratchRun;
-use crate::config::TestConfig;
-use crate::error::RunError;
-use crate::judge::{Circumstance, Judgement};
-use crate::options::engine::ClockKind;
-use crate::parallel::in_parallel;
-use crate::program::folder::{scratch_folder, temporary_folder};
-use crate::runner::{self, RunControl};
 use crate::suite::TestCase;
 
 /// The weight of a run that ends in a message storm.

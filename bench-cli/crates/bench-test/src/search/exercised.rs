@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use bench_harness::history::{Function, History, OpType, Process};
 use bench_harness::plural::count;
-
-use crate::judge::is_answer;
+use bench_runner::judge::is_answer;
 
 /// For each type of operation, the number of attempts, and whether any got an answer that can be checked.
 #[derive(Default)]

@@ -8,6 +8,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use bench_harness::settings::Fault;
+use bench_runner::challenge::Challenge;
+use bench_runner::error::RunError;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::runner::Repetition;
+use bench_runner::signals::CaughtSignals;
 use rustix::process::Signal;
 use simtime::Coverage;
 
@@ -16,11 +21,6 @@ use super::coverage::LineCoverage;
 use super::knowledge::Knowledge;
 use super::ledger::Ledger;
 use super::{FailedTrial, Failure, Search, SearchStage, ShrunkFailure};
-use crate::challenge::Challenge;
-use crate::error::RunError;
-use crate::options::engine::ClockKind;
-use crate::runner::Repetition;
-use crate::signals::CaughtSignals;
 use crate::suite::RunReport;
 
 /// The number of runs before the full tests, since a challenge's own run can cost as much as a hundred others. Their

@@ -10,16 +10,15 @@ use bench_harness::network::Loss;
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{Settings, WorkloadKind};
 use bench_harness::verdict;
+use bench_runner::challenge::{Challenge, Stage};
+use bench_runner::error::RunError;
+use bench_runner::judge::{Cause, Circumstance, Class, Evidence, Findings, Judgement, Policy, judge};
+use bench_runner::runner::{ExecutedRun, TestResult};
+use bench_runner::store::journal::Message;
 
-use super::Search;
 use super::candidate::Candidate;
 use super::focus::Focus;
-use super::recorded;
-use crate::challenge::{Challenge, Stage};
-use crate::error::RunError;
-use crate::judge::{Cause, Circumstance, Class, Evidence, Findings, Judgement, Policy, judge};
-use crate::runner::{ExecutedRun, TestResult};
-use crate::store::journal::Message;
+use super::{Search, recorded};
 use crate::suite::{RunReport, TestCase};
 
 /// How a run failed.

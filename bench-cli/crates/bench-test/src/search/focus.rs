@@ -9,9 +9,8 @@ use bench_harness::edn::Value;
 use bench_harness::function::Function;
 use bench_harness::history::{History, Op, OpType, Process};
 use bench_harness::schedule::{Plan, PlannedFault, PlannedOperation, PlannedStall};
-
-use crate::judge::Cause;
-use crate::runner::ExecutedRun;
+use bench_runner::judge::Cause;
+use bench_runner::runner::ExecutedRun;
 
 type Span = RangeInclusive<Duration>;
 

@@ -6,13 +6,13 @@ use std::time::Duration;
 use bench_harness::history::{Op, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
+use bench_runner::program;
+use bench_runner::runner::TestResult;
 use simtime::{Coverage, Location, Site};
 
 use super::candidate::Candidate;
 use super::message_types::MessageTypes;
 use super::strategy::Spending;
-use crate::program;
-use crate::runner::TestResult;
 
 /// The assumed cost of a process start and of a stall, in messages.
 const START_COST: u64 = 100;

@@ -4,11 +4,11 @@ use std::io;
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_runner::judge::{Answer, Class, Finding, Judgement, Weight};
+use bench_runner::program::folder::TemporaryFolder;
+use bench_runner::runner::ExecutedRun;
 
 use super::exercised::Exercised;
-use crate::judge::{Answer, Class, Finding, Judgement, Weight};
-use crate::program::folder::TemporaryFolder;
-use crate::runner::ExecutedRun;
 use crate::suite::{RunReport, TestCase};
 
 /// A run whose files are still in their scratch folder.
@@ -140,9 +140,9 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use bench_harness::checker::Validity;
+    use bench_runner::judge::{Cause, Circumstance, Evidence, Policy, judge};
 
     use super::*;
-    use crate::judge::{Cause, Circumstance, Evidence, Policy, judge};
 
     /// Returns the answer after runs that are passed, too small, doubted, unresolved or failed, by their first letters.
     fn answer(runs: &str) -> SearchAnswer {

@@ -35,6 +35,11 @@ use std::time::Duration;
 
 use bench_harness::results::Plots;
 use bench_harness::settings::{Fault, NodeCommand, Settings, node_names};
+use bench_runner::config::{TestConfig, Verbosity, empty_data_folder};
+use bench_runner::error::RunError;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::program::folder::temporary_folder;
+use bench_runner::runner::TestResult;
 use rustix::process::Signal;
 
 pub use self::coverage::LineCoverage;
@@ -44,13 +49,6 @@ pub use self::ledger::{Ledger, SearchAnswer, Tally};
 pub use self::tactics::tactic_named;
 pub use self::trial::Trial;
 pub use crate::compat::of_search::*;
-use crate::config::TestConfig;
-use crate::config::Verbosity;
-use crate::config::empty_data_folder;
-use crate::error::RunError;
-use crate::options::engine::ClockKind;
-use crate::program::folder::temporary_folder;
-use crate::runner::TestResult;
 use crate::suite::{Keep, TestCase, TestSuite};
 
 /// The configuration of a search for a failing run.

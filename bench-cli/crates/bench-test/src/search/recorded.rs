@@ -9,9 +9,8 @@ use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::{DataLoss, FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use bench_harness::settings::Fault;
-
-use crate::config::TestConfig;
-use crate::store::journal::{Journal, Message};
+use bench_runner::config::TestConfig;
+use bench_runner::store::journal::{Journal, Message};
 
 /// How long a node stays down after `--kill-after-output` has killed it.
 const CRASH_DOWNTIME: Duration = Duration::from_millis(100);

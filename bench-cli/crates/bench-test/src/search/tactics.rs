@@ -2,9 +2,9 @@
 //! `zoo/cost.py` can measure what it earns.
 
 use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_runner::options::usage::UsageError;
 
 use super::aimed;
-use crate::options::usage::UsageError;
 
 /// The tactics other than the rules of aimed faults.
 const OTHERS: [&str; 9] =

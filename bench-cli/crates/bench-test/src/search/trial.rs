@@ -7,10 +7,10 @@ use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings,
     Topology, WorkloadKind, node_names,
 };
+use bench_runner::config::{CrashPoint, ensure_valid_settings};
+use bench_runner::options::setting_table::SettingDef;
 
 use super::{FailedTrial, Search};
-use crate::config::{CrashPoint, ensure_valid_settings};
-use crate::options::setting_table::SettingDef;
 
 /// The maximum number of nodes, unless the user sets the count. Larger clusters are slower to run, and rarely
 /// reveal more bugs.
@@ -271,9 +271,9 @@ pub(super) fn choose_weighted<T>(
 #[cfg(test)]
 pub(super) mod tests {
     use bench_harness::settings::NodeCommand;
+    use bench_runner::judge::Cause;
 
     use super::*;
-    use crate::judge::Cause;
     use crate::search::failure::Failure;
 
     pub(in crate::search) fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {

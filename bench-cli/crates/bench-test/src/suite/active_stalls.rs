@@ -5,10 +5,9 @@ use std::ops::RangeInclusive;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::OpType;
+use bench_runner::error::RunError;
+use bench_runner::runner::ExecutedRun;
 use simtime::StallEvent;
-
-use crate::error::RunError;
-use crate::runner::ExecutedRun;
 
 type NodeStall = (NodeId, StallEvent);
 

@@ -7,15 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bench_harness::schedule::Plan;
+use bench_runner::config::{TestConfig, Verbosity};
+use bench_runner::program::folder::temporary_folder;
+use bench_runner::program::{self, executable};
+use bench_runner::runner::{self, RunControl};
 use simtime::{Coverage, Location, Site, StallEvent};
 
 use super::TestCase;
-use super::unverified::moved;
-use super::unverified::{self, Guesses};
-use crate::config::{TestConfig, Verbosity};
-use crate::program::folder::temporary_folder;
-use crate::program::{self, executable};
-use crate::runner::{self, RunControl};
+use super::unverified::{self, Guesses, moved};
 
 /// The first word of an anchor in a plan file.
 pub(super) const KEYWORD: &str = "source";
@@ -47,7 +46,7 @@ pub(super) fn is_newer(source: &Path, program: &Path) -> bool {
 
 /// Returns the lines from which `program` was compiled, without what a formatter or a comment changes.
 fn read_source(path: &Path, program: &Path) -> Option<Vec<String>> {
-    let source = crate::text::read(path).ok().filter(|_| !is_newer(path, program))?;
+    let source = bench_runner::text::read(path).ok().filter(|_| !is_newer(path, program))?;
     Some(source.lines().map(code).collect())
 }
 

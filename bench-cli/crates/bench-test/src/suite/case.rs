@@ -6,20 +6,19 @@ use std::sync::Arc;
 use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
 use bench_harness::settings::{Fault, FaultKind, Faults, NodeCommand, Settings, node_names};
-
-use crate::challenge::{
+use bench_runner::challenge::{
     Challenge, ChallengeVerdict, RunLimits, Stage, maelstrom_defaults, workload_settings,
 };
-use crate::judge::{Cause, Circumstance, Evidence, Finding, Policy};
-use crate::options::engine::ClockKind;
-use crate::options::start_date::{StartDate, variables_of};
-use crate::runner::ExecutedRun;
+use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
+use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy};
+use bench_runner::options::engine::ClockKind;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::shell;
+use bench_runner::options::start_date::{StartDate, variables_of};
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
+use bench_runner::runner::ExecutedRun;
 
 use super::plan_file;
-use crate::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
-use crate::options::setting_table::SettingDef;
-use crate::options::shell;
-use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
 
 /// One or more runs that differ only in their seeds.
 #[derive(Clone, Debug)]
@@ -180,7 +179,7 @@ impl TestCase {
     }
 
     pub(crate) fn search_advice(&self) -> String {
-        format!("To search again: {}", self.soak_command(crate::options::usage::PROGRAM))
+        format!("To search again: {}", self.soak_command(bench_runner::options::usage::PROGRAM))
     }
 
     /// Returns a `soak` command that tests the node with the same faults and required guarantees as this
@@ -218,7 +217,7 @@ impl TestCase {
                 words.extend([format!("--{}", setting.flag()), setting.text_of(&settings)]);
             }
         }
-        let dependencies = self.plan.iter().flat_map(|plan| crate::runner::stalled_dependencies(plan));
+        let dependencies = self.plan.iter().flat_map(|plan| bench_runner::runner::stalled_dependencies(plan));
         words.extend(dependencies.flat_map(|folder| ["--include".to_owned(), folder]));
         // Omit `DATA_DIR` from the command, since `soak` gives each run its own data directory.
         let mut node = node.clone();
@@ -242,7 +241,7 @@ fn kind_of(action: &FaultAction) -> Option<FaultKind> {
 /// Joins a command, the node and `flags`, and quotes them for a shell.
 fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: NodeCommand) -> String {
     let mut words =
-        [vec![command.to_owned()], crate::options::usage::node_flags(&node.bin, &mut node.env), flags]
+        [vec![command.to_owned()], bench_runner::options::usage::node_flags(&node.bin, &mut node.env), flags]
             .concat();
     words.extend(
         variables_of(&node).flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),

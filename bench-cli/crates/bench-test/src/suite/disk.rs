@@ -5,12 +5,12 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
+use bench_runner::errln;
 use clap::ValueEnum;
 use indicatif::DecimalBytes;
 use rustix::fs::statvfs;
 
 use super::{TestSuite, Verdict};
-use crate::errln;
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -111,8 +111,9 @@ fn folder_size(folder: &Path) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::challenge::maelstrom_defaults;
+
     use super::*;
-    use crate::challenge::maelstrom_defaults;
 
     #[test]
     fn only_runs_that_are_kept_add_up() {

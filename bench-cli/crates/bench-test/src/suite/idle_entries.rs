@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use bench_harness::plural::count;
 use bench_harness::schedule::{Plan, Trigger};
+use bench_runner::judge::{Cause, Finding};
+use bench_runner::runner::ExecutedRun;
+use bench_runner::store::journal::Journal;
 use serde::Deserialize;
-
-use crate::judge::{Cause, Finding};
-use crate::runner::ExecutedRun;
-use crate::store::journal::Journal;
 
 /// How many entries and types are listed.
 const MAX_LISTED: usize = 12;

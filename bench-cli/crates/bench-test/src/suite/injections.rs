@@ -6,17 +6,16 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use bench_harness::address::NodeId;
-use bench_harness::history::Op;
-use bench_harness::history::{History, OpType, Process};
+use bench_harness::history::{History, Op, OpType, Process};
 use bench_harness::nemesis::timeline::{self, FaultPeriod};
 use bench_harness::plural::count;
 use bench_harness::schedule::{FaultAction, Plan, Trigger};
 use bench_harness::settings::Fault;
+use bench_runner::config::TestConfig;
+use bench_runner::runner::ExecutedRun;
 use simtime::StallEvent;
 
 use super::{active_stalls, anchor};
-use crate::config::TestConfig;
-use crate::runner::ExecutedRun;
 
 /// The maximum number of stalls to describe, and likewise of faults. A run that has been shrunk has fewer.
 const MAX_ENTRIES: usize = 4;
@@ -132,7 +131,7 @@ fn is_answer(event: &Op) -> bool {
 /// Quotes the line of a stall, unless the source is newer than the compiled `program`.
 fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
     let (path, number) = stall.source.as_ref().filter(|(path, _)| !anchor::is_newer(path, program))?;
-    let source = crate::text::read(path).ok()?;
+    let source = bench_runner::text::read(path).ok()?;
     let line = source.lines().nth(number.checked_sub(1)? as usize)?;
     Some(format!("\n  {number} | {}", line.trim().chars().take(100).collect::<String>()))
 }

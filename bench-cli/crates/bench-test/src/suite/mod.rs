@@ -16,14 +16,15 @@ mod verdict;
 
 use std::time::Instant;
 
+use bench_runner::config::TestConfig;
+use bench_runner::runner::{self, ExecutedRun, Repetition, RunControl};
+use bench_runner::store;
+
 pub use self::case::TestCase;
 use self::disk::DiskWatch;
 pub use self::disk::Keep;
 pub use self::report::{RunReport, TestReport};
 pub use self::verdict::{CRASHED_STATUS, STALE_STATUS, Verdict};
-use crate::config::TestConfig;
-use crate::runner::{self, ExecutedRun, Repetition, RunControl};
-use crate::store;
 
 /// The runs of one test command.
 #[derive(Clone, Debug)]

@@ -2,11 +2,10 @@
 
 use bench_harness::checker::Validity;
 use bench_harness::settings::Settings;
-
-use crate::causes::Miss;
-use crate::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits, RunLimits};
-use crate::routes::{self, Followed, Routes};
-use crate::runner::Measurements;
+use bench_runner::causes::Miss;
+use bench_runner::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits, RunLimits};
+use bench_runner::routes::{self, Followed, Routes};
+use bench_runner::runner::Measurements;
 
 /// Returns the figures of a run with a network latency, followed by its routes if it misses a limit of its
 /// challenge, or without a challenge one of 3d or 3e. Returns "" if the verdict's line has said it all.

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::schedule::Plan;
+use bench_runner::config::TestConfig;
+use bench_runner::options::engine::ClockKind;
 
 use super::anchor::{self, Anchor};
-use crate::config::TestConfig;
-use crate::options::engine::ClockKind;
 
 const FLAGS_KEYWORD: &str = "test";
 
@@ -19,9 +19,9 @@ pub(crate) struct PlanFile {
 
 impl PlanFile {
     pub(crate) fn read(path: &Path) -> anyhow::Result<PlanFile> {
-        let path = &if path.is_dir() { path.join(crate::runner::PLAN_FILE) } else { path.to_owned() };
+        let path = &if path.is_dir() { path.join(bench_runner::runner::PLAN_FILE) } else { path.to_owned() };
         let name = path.display().to_string();
-        let text = crate::text::read(path).with_context(|| {
+        let text = bench_runner::text::read(path).with_context(|| {
             format!("cannot read --replay {name}; name the plan.txt of a run that soak found")
         })?;
         Ok(PlanFile { name, text })

@@ -9,16 +9,13 @@ use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Claim;
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
-
-use crate::config::TestConfig;
-use crate::judge::{Cause, Class};
-use crate::options::batcher;
-use crate::runner::ExecutedRun;
-
-use crate::explain::{self, performer};
-use crate::output::wrap;
-use crate::page::{self, Highlights, RunPage, Traffic};
-use crate::runner::{Measurements, TestResult, message_storm};
+use bench_runner::config::TestConfig;
+use bench_runner::explain::{self, performer};
+use bench_runner::judge::{Cause, Class};
+use bench_runner::options::batcher;
+use bench_runner::output::wrap;
+use bench_runner::page::{self, Highlights, RunPage, Traffic};
+use bench_runner::runner::{ExecutedRun, Measurements, TestResult, message_storm};
 
 /// Words that mark a line of a node's stderr as a likely error.
 const ERROR_WORDS: [&str; 12] = [

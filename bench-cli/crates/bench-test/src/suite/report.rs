@@ -6,21 +6,20 @@ use std::time::Duration;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
+use bench_runner::causes::{CAUSES_FILE, Causes, Miss};
+use bench_runner::challenge::ChallengeVerdict;
+use bench_runner::error::RunError;
+use bench_runner::judge::{Cause, Finding, Judgement, judge};
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::page::{self, Highlights};
+use bench_runner::routes::{self, Followed, ROUTES_FILE};
+use bench_runner::runner::{ExecutedRun, PLAN_FILE, Repetition, TestResult};
+use bench_runner::store::verdict::{self, StoredVerdict};
 use rustix::process::Signal;
 use serde::Serialize;
 
 use super::anchor::Anchor;
-use super::idle_entries;
-use super::{TestCase, Verdict, injections, performance, problems};
-use crate::causes::{CAUSES_FILE, Causes, Miss};
-use crate::challenge::ChallengeVerdict;
-use crate::error::RunError;
-use crate::judge::{Cause, Finding, Judgement, judge};
-use crate::options::usage::PROGRAM;
-use crate::page::{self, Highlights};
-use crate::routes::{self, Followed, ROUTES_FILE};
-use crate::runner::{ExecutedRun, PLAN_FILE, Repetition, TestResult};
-use crate::store::verdict::{self, StoredVerdict};
+use super::{TestCase, Verdict, idle_entries, injections, performance, problems};
 
 /// The reports of the runs that a suite executed. A challenge stops at its first failure, so only its last run
 /// can have failed.
@@ -281,7 +280,7 @@ impl RunReport {
 
     /// Points `store/latest` back at this run. If that fails, the link stays at a later run.
     pub fn make_latest(&self) {
-        if let Some(Err(error)) = self.directory.as_deref().map(crate::store::link_latest) {
+        if let Some(Err(error)) = self.directory.as_deref().map(bench_runner::store::link_latest) {
             log::warn!("{error}");
         }
     }

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bench_harness::schedule::{Plan, PlannedStall};
+use bench_runner::config::{TestConfig, Verbosity};
+use bench_runner::judge::{Cause, Finding, judge};
+use bench_runner::parallel::{cores, in_parallel};
+use bench_runner::program::folder::temporary_folder;
+use bench_runner::runner::{self, RunControl};
 use simtime::Location;
 
 use super::TestCase;
-use crate::config::{TestConfig, Verbosity};
-use crate::judge::{Cause, Finding, judge};
-use crate::parallel::{cores, in_parallel};
-use crate::program::folder::temporary_folder;
-use crate::runner::{self, RunControl};
 
 /// The most runs that are tried. Several stalls can have far more combinations of lines.
 const MAX_RUNS: usize = 400;

@@ -1,9 +1,8 @@
 //! A judgement in the terms of `maelstrom test`: its last line, and its exit status.
 
 use bench_harness::checker::Validity;
-
-use crate::judge::{Answer, Cause, Class, Judgement};
-use crate::runner::FAILED_STATUS;
+use bench_runner::judge::{Answer, Cause, Class, Judgement};
+use bench_runner::runner::FAILED_STATUS;
 
 /// Maelstrom's exit status for a run that ended without results.
 pub const CRASHED_STATUS: u8 = 255;

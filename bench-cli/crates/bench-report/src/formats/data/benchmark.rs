@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 
+use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::metric::Metric;
 use bench_sweep::analysis::{Conclusions, MetricDef};
 use bench_sweep::record::columns::{self, Cell};
@@ -13,7 +14,6 @@ use bench_sweep::record::{Measured, RunRecord};
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::stats::median::Spread;
-use bench_test::options::engine::EngineKind;
 use serde::Serialize;
 
 /// The end of the name of the entry that every configuration has.
@@ -111,10 +111,10 @@ fn rounded(value: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::value::Value;
     use bench_sweep::analysis::{View, conclude};
     use bench_sweep::examples::{example, failed};
     use bench_sweep::record::Status;
-    use bench_test::options::value::Value;
 
     use super::*;
 

@@ -3,14 +3,13 @@
 use anyhow::Context as _;
 use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::advice::Assessed;
-use bench_sweep::analysis::compare::{Standing, VerdictChange};
+use bench_sweep::analysis::compare::{BytesChange, Difference, Standing, VerdictChange};
 use bench_sweep::spec::Limits;
 use serde_json::{Value, json};
 
 use crate::sentences::differences::{conclusion_in_words, verdict};
 use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
-use bench_sweep::analysis::compare::{BytesChange, Difference};
 
 /// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change`, `margin` and `interval` are
 /// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
@@ -87,7 +86,7 @@ impl Overview<'_> {
             all.push(value);
         }
         let text = serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")?;
-        Ok(bench_test::output::terminal::with_unicode_escapes(&text) + "\n")
+        Ok(bench_runner::output::terminal::with_unicode_escapes(&text) + "\n")
     }
 }
 

@@ -114,9 +114,9 @@ pub(super) fn csv<N: AsRef<[u8]>>(rows: impl Iterator<Item = Vec<(N, Cell)>>) ->
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::value::Value;
     use bench_sweep::examples::{example, failed};
     use bench_sweep::record::Status;
-    use bench_test::options::value::Value;
 
     use super::*;
     use crate::data::summary;

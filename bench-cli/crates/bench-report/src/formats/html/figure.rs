@@ -1,6 +1,6 @@
 //! Plots as HTML figures.
 
-use bench_test::output::html::file_link;
+use bench_runner::output::html::file_link;
 use maud::{Markup, PreEscaped, html};
 
 use crate::Picture;

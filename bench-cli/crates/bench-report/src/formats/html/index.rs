@@ -1,9 +1,9 @@
 //! The index pages of `bench-cli serve`: the list of sweeps and tests, and directory listings.
 
 use bench_harness::plural::count;
+use bench_runner::output::html;
+use bench_runner::store::verdict::{Outcome, StoredVerdict};
 use bench_sweep::record::RunRecord;
-use bench_test::output::html;
-use bench_test::store::verdict::{Outcome, StoredVerdict};
 use maud::{Markup, html};
 
 use super::report::{heading, progress};

@@ -3,8 +3,8 @@
 
 use std::path::{Component, Path};
 
+use bench_source::relative;
 use bench_sweep::spec::{Node, SweepSpec};
-use bench_test::source::relative;
 
 /// The default parent of a sweep's folder.
 const RESULTS: &str = "results";

@@ -3,16 +3,15 @@
 use std::path::Path;
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::Series;
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::output::html;
+use bench_runner::output::html::prose;
 use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Conclusions, names};
+use bench_sweep::analysis::{Conclusions, Series, names};
 use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::names::{distinct, first_names};
 use bench_sweep::spec::{Parameter, SweepSpec};
-use bench_test::options::shell;
-use bench_test::options::usage::PROGRAM;
-use bench_test::output::html;
-use bench_test::output::html::prose;
 use maud::{Markup, PreEscaped, html};
 
 use super::location::Location;
@@ -309,13 +308,12 @@ fn link(name: &str, record: &RunRecord) -> Markup {
 mod tests {
     use std::time::Duration;
 
+    use bench_runner::options::engine::EngineKind;
+    use bench_sweep::analysis::Series;
     use bench_sweep::examples::{example, failed, of_program, with_nodes};
     use bench_sweep::record::Status;
     use bench_sweep::spec::Limits;
-    use bench_test::options::engine::EngineKind;
     use node::StrategyKind;
-
-    use bench_sweep::analysis::Series;
 
     use super::*;
     use crate::page::page;

@@ -1,15 +1,15 @@
 //! The table of all runs in `report.html`, with the columns of `sweep.csv`.
 
 use bench_harness::plural::count;
+use bench_runner::explain::EXPLANATION_FILE;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::output::html;
+use bench_runner::page::FILE;
+use bench_runner::spacing::evenly_spaced;
 use bench_sweep::record::columns::Cell;
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::Names;
-use bench_test::explain::EXPLANATION_FILE;
-use bench_test::options::engine::EngineKind;
-use bench_test::output::html;
-use bench_test::page::FILE;
-use bench_test::spacing::evenly_spaced;
 use maud::{Markup, html};
 
 /// The table starts collapsed if it has at least this many runs.

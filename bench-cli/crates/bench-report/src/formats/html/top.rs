@@ -1,7 +1,7 @@
 //! The top of `report.html`: the recommendation and the fitted lines, next to their plot.
 
+use bench_runner::output::html::prose;
 use bench_sweep::analysis::Conclusions;
-use bench_test::output::html::prose;
 use maud::{Markup, html};
 
 use super::figure;

@@ -1,13 +1,15 @@
 //! The differences between sweeps in Markdown.
 
+use std::fmt::Write as _;
+
+use bench_runner::output::sheet::Sheet;
+use bench_sweep::analysis::conclusions::combined::Combined;
+
 use super::escape;
 use crate::plot::rename::{self, Rename};
 use crate::sentences::standings::Overview;
 use crate::tables::comparison::{Comparison, NUMBERS, Shown, cells};
 use crate::tables::ranking;
-use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_test::output::sheet::Sheet;
-use std::fmt::Write as _;
 
 /// Formats the comparisons as Markdown, for a README or a pull request.
 pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {

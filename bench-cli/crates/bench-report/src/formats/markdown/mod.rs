@@ -4,7 +4,7 @@ pub mod comparison;
 pub mod confirmation;
 pub mod summary;
 
-use bench_test::output::sheet::Sheet;
+use bench_runner::output::sheet::Sheet;
 
 /// Formats `sheet` as a Markdown table, with numeric columns aligned right.
 pub fn table(sheet: &Sheet) -> String {

@@ -2,17 +2,17 @@
 
 use std::fmt::Write as _;
 
+use bench_runner::output::html;
+use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::{Conclusions, names};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
-use bench_test::output::html;
 
 use super::{escape, list, table};
 use crate::formats::html::runs;
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
 use crate::tables::{self, Part, cells, medians};
-use bench_sweep::analysis::conclusions::Curve;
 
 /// Renders `summary.md`: the tables, the recommendations, the failed runs and the settings.
 /// `first` precedes the other recommendations.
@@ -90,7 +90,6 @@ pub fn medians(conclusions: &Conclusions<'_>) -> String {
 mod tests {
     use bench_sweep::examples::{example, failed, of_program, with_max, with_nodes};
     use bench_sweep::record::{RunRecord, Status};
-
     use bench_sweep::spec::Limits;
 
     use crate::Sweep;

@@ -1,9 +1,9 @@
 //! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
 
+use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::spec::Parameter;
-use bench_test::output::sheet::Sheet;
 
 use crate::tables::medians::CORRECT;
 

@@ -2,14 +2,14 @@
 
 use std::fmt::Write as _;
 
-use bench_test::output::sheet::Sheet;
-use bench_test::output::wrap::wrapped;
+use bench_runner::output::sheet::Sheet;
+use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::conclusions::combined::Combined;
 
 use super::WIDEST;
 use crate::sentences::standings::Overview;
 use crate::tables::comparison::{CHANGE, COLUMNS, Comparison, NUMBERS, Shown, cells};
 use crate::tables::ranking;
-use bench_sweep::analysis::conclusions::combined::Combined;
 
 /// Formats the comparisons for a terminal of `width` columns.
 pub fn text(comparisons: &[Comparison<'_>], shown: Shown, width: usize) -> String {

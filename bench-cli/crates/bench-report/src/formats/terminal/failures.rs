@@ -1,11 +1,13 @@
 //! The failed attempts of a sweep, with their logs.
 
-use crate::sentences::failures::{self, Section};
-use bench_harness::plural::count;
-use bench_sweep::analysis::Conclusions;
-use bench_test::output::wrap::wrapped;
 use std::fmt::Write as _;
 use std::path::Path;
+
+use bench_harness::plural::count;
+use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::Conclusions;
+
+use crate::sentences::failures::{self, Section};
 
 /// How much is shown of each section of failures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

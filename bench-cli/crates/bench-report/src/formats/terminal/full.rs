@@ -1,10 +1,12 @@
 //! All tables of a sweep, as `-v` prints them.
 
+use std::path::Path;
+
+use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::Conclusions;
+
 use super::failures::{self, Detail};
 use crate::tables::{self, Part};
-use bench_sweep::analysis::Conclusions;
-use bench_test::output::wrap::wrapped;
-use std::path::Path;
 
 /// Formats the tables, warnings and failed runs of a sweep for a terminal of `width` columns. Log paths are
 /// joined to `directory`, the sweep's folder.

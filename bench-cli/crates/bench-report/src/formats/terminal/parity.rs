@@ -2,15 +2,14 @@
 
 use std::fmt::Write as _;
 
+use bench_runner::output::sheet::Sheet;
+use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::parity::{MedianRatio, Parity};
-use bench_sweep::analysis::{View, Warning, conclude};
+use bench_sweep::analysis::{SweepRuns, View, Warning, conclude};
 use bench_sweep::record::RunRecord;
-use bench_test::output::sheet::Sheet;
-use bench_test::output::wrap::wrapped;
 use node::StrategyKind;
 
 use crate::tables::cells;
-use bench_sweep::analysis::SweepRuns;
 
 /// Formats the ratios between the medians of `engine` and those of the reference runs, called
 /// `recorded_name`, for a terminal of `width` columns. Also reports how late the engine's timers fired in
@@ -68,11 +67,10 @@ pub fn text<'a>(
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::analysis::Metric;
     use bench_sweep::analysis::parity::Tolerance;
     use bench_sweep::examples::{late, of_strategy};
     use bench_sweep::stats::median::Spread;
-
-    use bench_sweep::analysis::Metric;
 
     use super::*;
     use crate::parity::csv;

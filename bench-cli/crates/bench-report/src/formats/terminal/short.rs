@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_runner::output::wrap::wrapped;
+use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::conclusions::{Choice, Curve, Row, RowVerdict};
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, Warning};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::stats::median::Spread;
-use bench_test::output::wrap::wrapped;
-use bench_test::spacing::evenly_spaced;
 
 use super::failures::{self, Detail};
 use super::{WIDEST, columns};
@@ -160,10 +160,10 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::value::Value;
     use bench_sweep::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
     use bench_sweep::record::{RunRecord, Status};
     use bench_sweep::spec::Limits;
-    use bench_test::options::value::Value;
     use node::StrategyKind;
 
     use super::*;

@@ -1,21 +1,19 @@
 //! The measured runs: a small point per run, a large one for the median of each configuration. Lines join the
 //! medians in order of the sweep's x parameter, and a few medians are labelled.
 
-use super::FrontierPanel;
-use super::PanelLatency as _;
-use crate::plot::canvas::RADIUS;
-use crate::plot::recommended::Recommended;
-use crate::plot::runs;
-use crate::plot::runs::{RunPoint, note};
-use crate::plot::shapes;
-use crate::plot::shapes::Point;
-use crate::plot::style;
-use crate::plot::style::Look;
+use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
-use bench_test::spacing::evenly_spaced;
+
+use super::{FrontierPanel, PanelLatency as _};
+use crate::plot::canvas::RADIUS;
+use crate::plot::recommended::Recommended;
+use crate::plot::runs::{RunPoint, note};
+use crate::plot::shapes::Point;
+use crate::plot::style::Look;
+use crate::plot::{runs, shapes, style};
 
 /// The radius of a single run's marker.
 const RUN_RADIUS: f64 = 1.8;
@@ -160,8 +158,9 @@ pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_sweep::examples::with_max;
+
+    use super::*;
 
     #[test]
     fn large_points_are_the_medians_of_the_tables() {

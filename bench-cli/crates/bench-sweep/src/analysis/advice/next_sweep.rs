@@ -1,6 +1,6 @@
 //! Suggests the batch timeouts to measure next.
 
-use bench_test::spacing::round_down;
+use bench_runner::spacing::round_down;
 
 use super::verdict::{Assessed, Verdict};
 use crate::analysis::metric::Metric;

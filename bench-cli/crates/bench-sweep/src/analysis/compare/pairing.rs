@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use bench_test::options::engine::ClockKind;
+use bench_runner::options::engine::ClockKind;
 
 use super::SIGNIFICANCE;
 use crate::analysis::metric::Metric;

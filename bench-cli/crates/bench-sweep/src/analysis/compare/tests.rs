@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 use chacha20::ChaCha8Rng;
 use node::StrategyKind;
 use rand::{RngExt as _, SeedableRng as _};

@@ -111,7 +111,8 @@ impl<'a> Combined<'a> {
 mod tests {
     use std::time::Duration;
 
-    use bench_test::options::value::Value;
+    use bench_harness::settings::Topology;
+    use bench_runner::options::value::Value;
 
     use super::*;
     use crate::analysis::MetricDef;
@@ -120,7 +121,6 @@ mod tests {
     use crate::examples::{example, of_program, with_bytes, with_max, with_nodes};
     use crate::record::RunRecord;
     use crate::spec::Limits;
-    use bench_harness::settings::Topology;
 
     fn sweeps(a: &[RunRecord], b: &[RunRecord]) -> [SweepRuns; 2] {
         [a, b].map(SweepRuns::from_rows)

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use bench_harness::settings::Settings;
-use bench_test::runner::message_storm;
+use bench_runner::runner::message_storm;
 
 use super::curve::Curve;
 use super::{Candidate, MIN_GAIN, Partitioned, Recommendation, Rejection, Remedy, remedy};

@@ -2,7 +2,7 @@
 
 use bench_harness::settings::Topology;
 use bench_harness::workload::topology::neighbours;
-use bench_test::routes::{Cost, Routes};
+use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
 use crate::analysis::{Goal, MetricDef};

@@ -1,17 +1,16 @@
 //! The runs of other designs: the node behind a batcher, and on the topology `tree4`.
 
 use bench_harness::settings::Topology;
-use bench_test::causes::Habit;
-use bench_test::runner::message_storm;
+use bench_runner::causes::Habit;
+use bench_runner::runner::message_storm;
 
 use super::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
 use super::listed::missing_rows;
-use super::proposal;
 use super::search::Search;
 use super::steps::Planner;
 use super::wave::at_timeouts;
-use super::{Batch, Halt};
+use super::{Batch, Halt, proposal};
 use crate::analysis::passing::Judge;
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{MetricDef, SweepRuns};

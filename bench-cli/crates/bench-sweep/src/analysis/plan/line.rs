@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use bench_test::causes::Habit;
-use bench_test::options::engine::EngineKind;
+use bench_runner::causes::Habit;
+use bench_runner::options::engine::EngineKind;
 
 use crate::analysis::MetricDef;
 use crate::analysis::runs::{Attempt, Length};

@@ -2,11 +2,10 @@
 
 use std::collections::HashSet;
 
-use bench_test::options::list::Choice;
+use bench_runner::options::list::Choice;
 
-use super::Abridged;
 use super::steps::Planner;
-use super::{Batch, Halt, Question};
+use super::{Abridged, Batch, Halt, Question};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
 use crate::record::RunRecord;

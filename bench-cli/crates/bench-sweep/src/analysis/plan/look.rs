@@ -1,7 +1,7 @@
 //! The first run of the node as it is written, and the runs that it makes needless.
 
-use bench_test::causes::Habit;
-use bench_test::options::engine::EngineKind;
+use bench_runner::causes::Habit;
+use bench_runner::options::engine::EngineKind;
 
 use super::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use super::line::Sample;

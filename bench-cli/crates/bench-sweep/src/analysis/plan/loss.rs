@@ -1,6 +1,6 @@
 //! Whether a shorter timeout may bring in the values that a node loses.
 
-use bench_test::causes::Habit;
+use bench_runner::causes::Habit;
 
 use super::line::Sample;
 use crate::record::RunRecord;

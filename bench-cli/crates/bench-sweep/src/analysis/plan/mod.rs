@@ -44,7 +44,7 @@ mod wave;
 use std::borrow::Cow;
 use std::path::PathBuf;
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 use serde::{Deserialize, Serialize};
 
 pub use self::forecast::TIMER;
@@ -57,7 +57,6 @@ pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
 use super::conclusions::is_tried_with_partitions;
 use super::runs::Design;
-
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 

@@ -1,7 +1,7 @@
 //! The runs with partitions that an answer to 3d or 3e needs. Our own runner makes them under every engine, since
 //! Maelstrom takes neither a seed nor a plan.
 
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 
 use super::steps::Planner;
 use super::{Batch, Halt, Question, Wave};

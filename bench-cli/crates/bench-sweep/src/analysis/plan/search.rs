@@ -2,18 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_test::causes::Habit;
-use bench_test::options::engine::EngineKind;
+use bench_runner::causes::Habit;
+use bench_runner::options::engine::EngineKind;
 
 use super::check::{FRESH_RUNS, MAX_CHECKS, Room, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
 use super::look::CLEAR_MISS;
 use super::loss::loses_at_any_timeout;
-use super::proposal;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::wave::at_timeouts;
-use super::{Batch, Halt, Revision, Wave};
-
+use super::{Batch, Halt, Revision, Wave, proposal};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::passing::{Judge, NextRun};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_test::runner::budget;
+use bench_runner::runner::budget;
 
 use crate::record::max_operations;
 use crate::spec::{Limits, RunSpec};

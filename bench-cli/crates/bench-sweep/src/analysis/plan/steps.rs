@@ -1,10 +1,9 @@
 //! The order of a sweep's steps.
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
-
 use super::search::{Found, Search};
 use super::{Abridged, Halt, Question, varies_only_timeout};
 use crate::analysis::conclusions::{self, Candidate, Decision};

@@ -10,9 +10,9 @@ mod partitions;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use bench_test::options::usage::PROGRAM;
-use bench_test::options::value::Value;
-use bench_test::options::value_list::ValueList;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
 pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
@@ -22,9 +22,8 @@ use super::Goal;
 use super::conclusions::routes;
 use super::plan::{Abridged, Freedom, Revision};
 use super::series::routes_show_idle_timer;
-use crate::record::Validity;
 use crate::record::attempts::{Replaced, RetryReason};
-use crate::record::{Distribution, RunRecord};
+use crate::record::{Distribution, RunRecord, Validity};
 use crate::spec::test_command::Repetition;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 

@@ -2,12 +2,10 @@
 
 use std::path::PathBuf;
 
-use bench_test::causes::Habit;
-use bench_test::runner::PLAN_FILE;
+use bench_runner::causes::Habit;
+use bench_runner::runner::PLAN_FILE;
 
-use super::{Attempt, Purpose, SweepRuns};
-use super::{Cuts, Design};
-
+use super::{Attempt, Cuts, Design, Purpose, SweepRuns};
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;

@@ -1,6 +1,6 @@
 //! Warns of a node whose latency does not depend on its batch timeout.
 
-use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::{Subject, Warning};
 use crate::analysis::{Fit, FitError, Series};

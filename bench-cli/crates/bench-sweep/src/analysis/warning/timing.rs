@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use bench_harness::plural::{count, were};
-use bench_test::options::durations::milliseconds;
+use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
 use crate::analysis::{Series, lateness};

@@ -12,7 +12,7 @@ mod stored;
 
 use std::path::Path;
 
-use bench_test::source::relative;
+use bench_source::relative;
 
 use self::manifest::{Confirmed, Manifest};
 pub use self::patches::patch_file;

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_test::source::{ChangedFile, Source, relative};
+use bench_source::{ChangedFile, Source, relative};
 
 use super::PATCHES;
 use crate::record::RunRecord;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
-use bench_test::runner::probe;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::runner::probe;
 
 use super::manifest::Manifest;
 use super::{attempts_so_far, batches, store};

@@ -18,7 +18,9 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use bench_test::source::relative;
+use bench_harness::settings::Topology;
+use bench_runner::options::value_list::ValueList;
+use bench_source::relative;
 
 use super::manifest::{self, Confirmed, Manifest};
 use crate::analysis::SweepRuns;
@@ -28,16 +30,13 @@ use crate::analysis::runs::{
 };
 use crate::campaign::confirm::{self, CONFIRM_FOLDER};
 use crate::campaign::sweep::ledger::Ledger;
-use crate::campaign::sweep::origin;
 use crate::campaign::sweep::origin::Origin;
-use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder};
+use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder, origin};
 use crate::campaign::tune;
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced, is_same_attempt};
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use crate::spec::{Limits, RunSpec, SweepSpec};
-use bench_harness::settings::Topology;
-use bench_test::options::value_list::ValueList;
 
 impl SweepRuns {
     /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::gaps`].

@@ -8,7 +8,7 @@ use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings,
     Topology,
 };
-use bench_test::options::usage::{PROGRAM, setting_flags};
+use bench_runner::options::usage::{PROGRAM, setting_flags};
 use node::StrategyKind;
 
 use crate::engine::in_process::{SimulatedRun, Simulation, Storage};

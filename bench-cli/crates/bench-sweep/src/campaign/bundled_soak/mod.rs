@@ -1,7 +1,7 @@
 //! Soak-tests the bundled node: runs simulations with random settings and faults, and shrinks a failing case
 //! to a smaller one that fails in the same way.
 //!
-//! [`bench_test::search`] does this for any program. This module can inspect the bundled node's state, so it
+//! `bench_test::search` does this for any program. This module can inspect the bundled node's state, so it
 //! also detects endless traffic and exceeded message budgets. A [`Case`] is generated from one number and
 //! checked by [`Case::check`].
 
@@ -10,11 +10,10 @@ mod verdict;
 
 use std::ops::Range;
 
-use bench_test::parallel::in_parallel;
-use bench_test::search::shrink;
-use node::StrategyKind;
-
+use bench_runner::parallel::in_parallel;
+use bench_runner::shrink;
 pub use case::Case;
+use node::StrategyKind;
 pub use verdict::{CaseFailure, Passed};
 
 /// The maximum number of candidates to try while shrinking a failing case.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::checker;
 use bench_harness::plural::{count, were};
-use bench_test::judge::{Circumstance, Evidence, Findings, Policy, judge};
+use bench_runner::judge::{Circumstance, Evidence, Findings, Policy, judge};
 use node::{StrategyKind, Value};
 use rustc_hash::FxHashSet;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path};
 use std::time::Duration;
 
-use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
 
 use crate::spec::{Node, RunSpec};
 

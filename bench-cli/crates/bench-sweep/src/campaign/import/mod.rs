@@ -10,10 +10,10 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use bench_harness::history;
 use bench_harness::settings::WorkloadKind;
-use bench_test::options::batcher;
-use bench_test::options::engine::EngineKind;
-use bench_test::store::invocation::Invocation;
-use bench_test::{listing, text};
+use bench_runner::options::batcher;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::store::invocation::Invocation;
+use bench_runner::{listing, text};
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;

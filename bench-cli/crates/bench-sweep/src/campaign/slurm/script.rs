@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use bench_test::options::shell;
+use bench_runner::options::shell;
 
 use super::SlurmPaths;
 use crate::spec::file::SPEC_FILE;

@@ -2,11 +2,11 @@
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
-use bench_test::config::ensure_valid_settings;
-use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::engine::ClockKind;
-use bench_test::options::list::Choice;
-use bench_test::options::usage::UsageError;
+use bench_runner::config::ensure_valid_settings;
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::engine::ClockKind;
+use bench_runner::options::list::Choice;
+use bench_runner::options::usage::UsageError;
 
 use super::{Keep, Options};
 use crate::engine::{Backend, Engine};

@@ -7,10 +7,10 @@ use std::{fs, io};
 
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::shell;
-use bench_test::options::start_date::StartDate;
-use bench_test::{listing, text};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::shell;
+use bench_runner::options::start_date::StartDate;
+use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -18,11 +18,8 @@ use super::ledger::Ledger;
 use super::versions::VERSION_FILE;
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
-use crate::analysis::runs::Check;
-use crate::analysis::runs::Design;
+use crate::analysis::runs::{Check, Design};
 use crate::campaign::answer;
-use crate::spec::names::first_names;
-
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
@@ -30,6 +27,7 @@ use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file,
 use crate::spec::SweepSpec;
 use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
+use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 
 fn remove_extension(directory: &Path) -> anyhow::Result<()> {

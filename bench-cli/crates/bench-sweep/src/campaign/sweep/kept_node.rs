@@ -14,12 +14,12 @@ use std::{fs, io};
 
 use anyhow::bail;
 use bench_harness::settings::NodeCommand;
-use bench_test::options::start_date::StartDate;
-use bench_test::options::usage::SOURCE_VARIABLE;
-use bench_test::options::value::Value;
-use bench_test::options::value_list::ValueList;
-use bench_test::program::on_path;
-use bench_test::source::{Profile, Purpose, Source};
+use bench_runner::options::start_date::StartDate;
+use bench_runner::options::usage::SOURCE_VARIABLE;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
+use bench_runner::program::on_path;
+use bench_source::{Profile, Purpose, Source};
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_test::text;
+use bench_runner::text;
 use serde::{Deserialize, Serialize};
 
 use super::folder::{CSV_FILE, RUNS_FOLDER, files_in, read_toml, replace_file};

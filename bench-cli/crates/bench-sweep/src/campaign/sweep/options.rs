@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bench_harness::settings::NodeCommand;
-use bench_test::options::engine::ClockKind;
-use bench_test::options::start_date::StartDate;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::options::start_date::StartDate;
 
 use super::kept_node::KeptNode;
 use super::scheduler::{Jobs, Overlap, Pacing};

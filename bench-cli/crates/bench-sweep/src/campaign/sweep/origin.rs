@@ -8,8 +8,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, bail};
-use bench_test::source::Provenance;
-use bench_test::source::Source;
+use bench_source::{Provenance, Source};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 

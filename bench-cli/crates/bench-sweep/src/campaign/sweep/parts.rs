@@ -7,19 +7,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bench_harness::settings::{NodeCommand, node_names};
-use bench_test::options::engine::ClockKind;
-use bench_test::runner::probe;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::runner::probe;
 
 use super::prepared::Prepared;
 use super::recorder::Recorder;
 use super::scheduler::{self, Completed, Events, Job, Schedule};
 use super::stopping::StoppingRule;
-use super::{End, Ended, Event, Existing, Observer, Options, Plan, Runs, SweepResult};
-use super::{checks, disk_warning, folder, list_jobs, measured_duration, resume, validate, validate_chosen};
+use super::{
+    End, Ended, Event, Existing, Observer, Options, Plan, Runs, SweepResult, checks, disk_warning, folder,
+    list_jobs, measured_duration, resume, validate, validate_chosen,
+};
 use crate::analysis::plan::has_lost;
 use crate::campaign::answer::manifest;
-use crate::engine::Engine;
-use crate::engine::Execute;
+use crate::engine::{Engine, Execute};
 use crate::record::attempts::RetryReason;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 use crate::supervise::process::children_cpu;

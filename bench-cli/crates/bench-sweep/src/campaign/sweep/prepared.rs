@@ -5,8 +5,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_test::process::orphans;
-use bench_test::source::Source;
+use bench_runner::process::orphans;
+use bench_source::Source;
 
 use super::folder::IGNORE_FILE;
 use super::ledger::Ledger;
@@ -93,7 +93,7 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
         bail!(
             "{0} holds shards of a sweep; bench-cli merge {0} puts them together, then this command executes the \
              missing runs",
-            bench_test::options::shell::path(directory)
+            bench_runner::options::shell::path(directory)
         );
     }
     Ok(())

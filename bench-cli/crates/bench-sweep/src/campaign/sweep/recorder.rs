@@ -7,21 +7,19 @@ use std::path::Path;
 use anyhow::Context as _;
 use bench_harness::settings::{NodeCommand, node_names};
 use bench_harness::{history, verdict};
-use bench_test::explain::EXPLANATION_FILE;
-use bench_test::options::engine::ClockKind;
-use bench_test::page::RunPage;
+use bench_runner::explain::EXPLANATION_FILE;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::page::RunPage;
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{Futility, StoppingRule};
-use super::{Event, Observer, Options, VERSION, space};
-use super::{ensure_not_rebuilt, kept_node, replaced};
+use super::{Event, Observer, Options, VERSION, ensure_not_rebuilt, kept_node, replaced, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
-use crate::record::Status;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
-use crate::record::{Measured, Outcome, RunRecord};
+use crate::record::{Measured, Outcome, RunRecord, Status};
 use crate::spec::Node;
 
 /// Writes records, and reports them to the observer.

@@ -7,8 +7,8 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
-use bench_test::options::batcher::BATCHER_VARIABLE;
-use bench_test::options::list::Choice;
+use bench_runner::options::batcher::BATCHER_VARIABLE;
+use bench_runner::options::list::Choice;
 use jiff::Timestamp;
 
 use super::VERSION;
@@ -254,7 +254,7 @@ fn modified_since<'a>(
 mod tests {
     use std::time::{Duration, SystemTime};
 
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

@@ -83,7 +83,7 @@ pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<Str
 
 #[cfg(test)]
 mod tests {
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
 
     use super::*;
     use crate::spec::Node;

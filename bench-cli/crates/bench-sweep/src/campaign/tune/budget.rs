@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
-use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::durations::{DefaultUnit, parse_duration};
 
 use super::Tuner;
 use crate::record::RunRecord;

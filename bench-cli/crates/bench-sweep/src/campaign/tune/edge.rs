@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bench_test::options::list::Choice;
-use bench_test::options::value::Value;
+use bench_runner::options::list::Choice;
+use bench_runner::options::value::Value;
 
 use super::TuneSpec;
 use crate::spec::Parameter;

@@ -40,9 +40,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::usage::UsageError;
-use bench_test::parallel::cores;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::usage::UsageError;
+use bench_runner::parallel::cores;
 
 pub use self::budget::Budget;
 pub(super) use self::check::check_folder;

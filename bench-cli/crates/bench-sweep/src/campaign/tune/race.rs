@@ -33,7 +33,7 @@ mod thorough;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use bench_test::options::list::Choice;
+use bench_runner::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::Assessed;

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
-use bench_test::options::list::Choice;
-use bench_test::options::value::{Number, Value};
-use bench_test::source::Values;
-use bench_test::spacing::evenly_spaced;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::list::Choice;
+use bench_runner::options::value::{Number, Value};
+use bench_runner::spacing::evenly_spaced;
+use bench_source::Values;
 
 use crate::analysis::plan::timeout_step;
 use crate::spec::sample::{coordinates, sample};

@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 
 use bench_harness::settings::{NodeCommand, Settings};
-use bench_test::options::setting_table::SettingDef;
-use bench_test::options::start_date::StartDate;
+use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::start_date::StartDate;
 
 /// Returns `test` and the options for `settings`, without those that name the node.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
@@ -30,8 +30,8 @@ mod tests {
     use std::time::Duration;
 
     use bench_harness::settings::{Availability, Faults, Nemesis, WorkloadKind};
-    use bench_test::options::engine::EngineKind;
-    use bench_test::options::value_list::ValueList;
+    use bench_runner::options::engine::EngineKind;
+    use bench_runner::options::value_list::ValueList;
 
     use super::*;
     use crate::spec::file::SpecFile;

@@ -1,10 +1,5 @@
 //! Derives a run's outcome from the child's exit status, its result files and the end of its log.
 
-use bench_test::judge::Findings;
-use bench_test::routes;
-use bench_test::store::maelstrom_log;
-use bench_test::store::maelstrom_log::crash_in;
-use bench_test::store::termination;
 use std::cell::OnceCell;
 use std::fs::File;
 use std::io;
@@ -19,10 +14,13 @@ use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, edn, history, verdict};
-use bench_test::explain::failures::unanswered;
-use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE};
-use bench_test::store::METRICS_FILE;
-use bench_test::store::abort::{AbortReason, on_one_line};
+use bench_runner::explain::failures::unanswered;
+use bench_runner::judge::Findings;
+use bench_runner::routes;
+use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
+use bench_runner::store::abort::{AbortReason, on_one_line};
+use bench_runner::store::maelstrom_log::crash_in;
+use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
 use crate::engine::locate::java_complaint;
@@ -102,7 +100,7 @@ impl RunFiles {
     pub(super) fn stored_figures(&self) -> MessageFigures {
         MessageFigures {
             routes: routes::read(&self.store),
-            causes: bench_test::causes::Causes::read(&self.store),
+            causes: bench_runner::causes::Causes::read(&self.store),
             timer_p99: self.timer_p99(),
             traffic: self.traffic(),
         }

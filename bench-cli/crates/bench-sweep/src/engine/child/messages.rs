@@ -7,12 +7,12 @@ use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::verdict;
-use bench_test::causes::Causes;
-use bench_test::judge::Findings;
-use bench_test::routes::{self, Followed};
-use bench_test::runner::Lateness;
-use bench_test::store::journal::Journal;
-use bench_test::store::net_journal;
+use bench_runner::causes::Causes;
+use bench_runner::judge::Findings;
+use bench_runner::routes::{self, Followed};
+use bench_runner::runner::Lateness;
+use bench_runner::store::journal::Journal;
+use bench_runner::store::net_journal;
 
 #[derive(Default)]
 pub(super) struct MessageFigures {

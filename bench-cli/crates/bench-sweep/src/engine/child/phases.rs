@@ -5,7 +5,7 @@ use std::io;
 use std::io::Read as _;
 use std::path::Path;
 
-use bench_test::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
+use bench_runner::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
 
 use crate::engine::Phase;
 
@@ -53,8 +53,9 @@ fn parse_phase(line: &str) -> Option<Phase> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::io::Write as _;
+
+    use super::*;
 
     #[test]
     fn phases_are_read_as_the_log_grows() {

@@ -8,19 +8,17 @@ use std::process::Stdio;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use crate::supervise::process::children_cpu;
 use bench_harness::settings::{Fault, NodeCommand, Settings};
-use bench_test::config::DATA_VARIABLE;
-use bench_test::judge::Cause;
-use bench_test::options::batcher;
-use bench_test::options::engine::ClockKind;
-use bench_test::options::shell;
-use bench_test::options::start_date::variables_of;
-use bench_test::process::orphans;
-use bench_test::program::PATH_WITHOUT_PYENV;
-use bench_test::runner::PLAN_FILE;
-use bench_test::runner::budget::Tally;
-use bench_test::store::maelstrom_log;
+use bench_runner::config::DATA_VARIABLE;
+use bench_runner::judge::Cause;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::options::start_date::variables_of;
+use bench_runner::options::{batcher, shell};
+use bench_runner::process::orphans;
+use bench_runner::program::PATH_WITHOUT_PYENV;
+use bench_runner::runner::PLAN_FILE;
+use bench_runner::runner::budget::Tally;
+use bench_runner::store::maelstrom_log;
 use tokio::process::Command;
 
 use super::arguments::{node_arguments, test_arguments};
@@ -32,7 +30,7 @@ use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
 use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
-use crate::supervise::process::{Exit, TICK, deprioritise, supervise_until};
+use crate::supervise::process::{Exit, TICK, children_cpu, deprioritise, supervise_until};
 use crate::supervise::stop::is_job_being_cancelled;
 
 impl Engine {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_harness::checker::missing_values;
 use bench_harness::settings::WorkloadKind;
-use bench_test::store::recorded;
+use bench_runner::store::recorded;
 
 use super::exit_outcome::{self, RunFiles};
 use super::messages::{self, MessageFigures};

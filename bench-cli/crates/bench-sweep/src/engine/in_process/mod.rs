@@ -3,7 +3,7 @@
 mod simulation;
 
 use bench_harness::checker;
-use bench_test::judge::Findings;
+use bench_runner::judge::Findings;
 
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
 use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};

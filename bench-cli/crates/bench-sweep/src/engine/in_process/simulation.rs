@@ -9,7 +9,7 @@ use bench_harness::results::Plots;
 use bench_harness::run::SetupError;
 use bench_harness::settings::Settings;
 use bench_harness::{results, verdict};
-use bench_test::store::journal::Journal;
+use bench_runner::store::journal::Journal;
 use node::{Node, Time};
 
 use crate::record;

@@ -1,6 +1,6 @@
 //! What a failed attempt of each purpose does to each gate.
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 
 use super::*;
 use crate::analysis::runs::{Check, PatchBase, Purpose};

@@ -9,9 +9,9 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
-use bench_test::options::engine::EngineKind;
-use bench_test::options::setting_table::{SettingDef, ValueKind};
-use bench_test::options::value::Value;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::setting_table::{SettingDef, ValueKind};
+use bench_runner::options::value::Value;
 
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};

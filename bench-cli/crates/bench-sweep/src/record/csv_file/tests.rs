@@ -1,6 +1,6 @@
 use std::fs;
 
-use bench_test::options::value::Value;
+use bench_runner::options::value::Value;
 use jiff::Timestamp;
 
 use super::*;

@@ -1,7 +1,7 @@
 use std::fs;
 use std::path::Path;
 
-use bench_test::routes::{Cost, MessageUses, Routes, Slowest};
+use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 
 use crate::examples::example;
 use crate::record::distribution::{self, LATENCIES_FILE, LatencyFile};

@@ -23,8 +23,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::plural::count;
-use bench_test::options::value::Value;
-use bench_test::text;
+use bench_runner::options::value::Value;
+use bench_runner::text;
 
 use self::columns::{Chosen, Column};
 use self::grid::Row;
@@ -32,9 +32,9 @@ use self::heading::{Heading, Role};
 use self::tables::Table;
 use self::values::{Correctness, is_failure};
 use super::{
-    Distribution, MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status, Validity,
+    Distribution, MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status, Validity, layout,
+    lines, number_repetitions,
 };
-use super::{layout, lines, number_repetitions};
 use crate::spec::names::first_names;
 use crate::spec::{Node, Parameter, RunSpec};
 

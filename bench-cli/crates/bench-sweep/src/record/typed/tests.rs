@@ -1,4 +1,4 @@
-use bench_test::options::durations::milliseconds;
+use bench_runner::options::durations::milliseconds;
 
 use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bench_test::options::durations::milliseconds;
-use bench_test::options::value::Value;
+use bench_runner::options::durations::milliseconds;
+use bench_runner::options::value::Value;
 
 use super::columns::Column;
 use super::grid::Row;

@@ -13,11 +13,11 @@ use bench_harness::nemesis::timeline;
 use bench_harness::rng_streams::RngStream;
 use bench_harness::schedule::{Direction, Plan, PlannedFault, PlannedOperation};
 use bench_harness::settings::{Fault, WorkloadKind};
+use bench_runner::runner::TestResult;
 
 use super::rule::{REACTION, Rule};
 use super::scale::Scale;
 use super::tactic::Tactic;
-use crate::runner::TestResult;
 use crate::search::candidate::Candidate;
 use crate::search::knowledge::Knowledge;
 use crate::search::message_types::{Event, Wanted};

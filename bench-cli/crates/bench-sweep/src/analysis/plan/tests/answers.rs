@@ -1,6 +1,6 @@
 //! How good the planner's answers are, over many seeds.
 
-use bench_test::runner::budget::Tally;
+use bench_runner::runner::budget::Tally;
 
 use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use super::rows::{Measure, Sweep};
@@ -119,7 +119,7 @@ fn no_timeout_is_checked_that_has_too_many_messages() {
 /// Under Maelstrom, a short run is expected to read too many messages. Those of this node grow with the run instead.
 #[test]
 fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
-    let sweep = Sweep::new(Some(100), 1, bench_test::options::engine::EngineKind::Maelstrom)
+    let sweep = Sweep::new(Some(100), 1, bench_runner::options::engine::EngineKind::Maelstrom)
         .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
     let checked: Vec<u64> = sweep.attempts.checks.iter().map(|check| check.timeout_ms()).collect();
     assert!(!checked.is_empty() && checked.is_sorted(), "{checked:?}");

@@ -4,8 +4,8 @@ mod answers;
 pub(crate) mod models;
 pub(crate) mod rows;
 
-use bench_test::causes::{Causes, Explanation, Habit};
-use bench_test::options::engine::EngineKind;
+use bench_runner::causes::{Causes, Explanation, Habit};
+use bench_runner::options::engine::EngineKind;
 
 use self::models::{Model, go_node, measure, with_lost_values};
 use self::rows::Sweep;

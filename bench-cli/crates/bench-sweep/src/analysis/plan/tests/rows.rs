@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
-use bench_test::options::value::Value;
-use bench_test::options::value_list::ValueList;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
 use crate::analysis::plan::{Abridged, Agenda, Batch, Freedom, Question, plan};

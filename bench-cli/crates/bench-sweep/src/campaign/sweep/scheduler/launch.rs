@@ -5,10 +5,8 @@ use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_harness::schedule::Plan;
-use bench_harness::settings::NodeCommand;
-use bench_harness::settings::node_names;
-use bench_test::runner::PLAN_FILE;
-use bench_test::runner::{budget, hold};
+use bench_harness::settings::{NodeCommand, node_names};
+use bench_runner::runner::{PLAN_FILE, budget, hold};
 
 use super::{Job, Schedule};
 use crate::engine::{Backend, Execute, RunRequest};

@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use bench_harness::settings::{NodeCommand, Settings};
-use bench_test::parallel::cores;
-use bench_test::runner::{budget, hold};
+use bench_runner::parallel::cores;
+use bench_runner::runner::{budget, hold};
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::sleep_until;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
-use bench_test::runner::hold;
+use bench_runner::runner::hold;
 
 use crate::engine::Phase;
 

@@ -1,7 +1,7 @@
 //! The one rule for runs that can disturb each other: when the next may start, and what a finished one teaches.
 //!
 //! - Runs start in *waves*. Their clusters are launched in turn, and begin their operations together, since a launch
-//!   beside busy nodes shifts timers ([`bench_test::runner::hold`]).
+//!   beside busy nodes shifts timers ([`bench_runner::runner::hold`]).
 //! - A wave is as large as the processor time of its own runs allows, and the time that they take to launch.
 //! - It may start while the wave before waits for its final reads ([`Overlap`]).
 //! - A run that was late or failed beside others is repeated in a smaller wave, unless that happens alone too.
@@ -9,12 +9,13 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use bench_runner::parallel::cores;
+
 use super::jobs::Jobs;
 use super::overlap::Overlap;
 use super::usage::{Timeout, Usage};
 use crate::engine::Phase;
 use crate::record::attempts::RetryReason;
-use bench_test::parallel::cores;
 
 /// A run in progress.
 #[derive(Clone, Copy, Debug)]

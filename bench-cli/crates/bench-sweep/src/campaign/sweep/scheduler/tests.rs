@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 use tokio::sync::watch;
 

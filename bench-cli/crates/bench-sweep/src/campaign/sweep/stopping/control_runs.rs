@@ -2,7 +2,7 @@
 //! the parameter changes their results, however small it is.
 
 use anyhow::{Context as _, anyhow, ensure};
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 
 use crate::campaign::sweep::{Keep, Options, run_chosen};
 use crate::record::RunRecord;

@@ -5,9 +5,9 @@
 
 use std::fmt;
 
-use bench_test::options::engine::EngineKind;
-use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
-use bench_test::runner::probe;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_runner::runner::probe;
 
 use super::control_runs::{self, Effect};
 use crate::analysis::Metric;

@@ -10,7 +10,7 @@ use std::fmt;
 use std::mem::discriminant;
 
 use bench_harness::plural::count;
-use bench_test::judge::{Cause, Class};
+use bench_runner::judge::{Cause, Class};
 
 pub use self::ignored::IgnoredParameter;
 use self::ignored::Suspect;

@@ -1,4 +1,4 @@
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 
 use super::ignored::{Evidence, is_flat};
 use super::*;

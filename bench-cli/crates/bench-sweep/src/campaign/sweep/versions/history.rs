@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_test::options::usage::SOURCE_VARIABLE;
-use bench_test::source::Source;
+use bench_runner::options::usage::SOURCE_VARIABLE;
+use bench_source::Source;
 
 use super::Version;
 use crate::campaign::sweep::origin::{Origin, have_same_code};
@@ -232,7 +232,7 @@ mod tests {
     use std::fs;
     use std::time::Duration;
 
-    use bench_test::options::engine::EngineKind;
+    use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bench_test::source::Commit;
+use bench_source::Commit;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::sweep::folder::{self, read_toml, replace_file};

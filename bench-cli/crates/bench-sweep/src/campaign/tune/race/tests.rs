@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
+use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
 use super::*;

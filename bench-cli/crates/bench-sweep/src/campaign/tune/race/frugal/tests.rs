@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bench_test::options::engine::EngineKind;
-use bench_test::options::value::Value;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::*;
@@ -78,7 +78,7 @@ fn assert_few_runs_and_little_regret(seeds: u64) {
         let best = go_node(
             (1000.0
                 / (1.0
-                    + room_for_maelstrom(bench_test::options::engine::EngineKind::Simulated)
+                    + room_for_maelstrom(bench_runner::options::engine::EngineKind::Simulated)
                         .max(1.645 * noise))
                 + 15.0)
                 / 1.457,
