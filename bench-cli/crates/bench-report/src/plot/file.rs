@@ -202,4 +202,12 @@ mod tests {
         assert!(text.starts_with("%PDF-") && size.is_some_and(|size| size.contains(" 238.")), "{size:?}");
         assert!(pdf("no svg").is_err());
     }
+
+    #[test]
+    fn the_same_plot_gives_the_same_pdf() {
+        let svg = "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"90\" height=\"30\"><text y=\"12\">hub</text>\
+                   <text y=\"26\" font-weight=\"bold\">tree</text></svg>";
+        let first = pdf(svg).unwrap();
+        assert!((0..8).all(|_| pdf(svg).unwrap() == first));
+    }
 }
