@@ -38,8 +38,7 @@ impl Program {
         match *self {}
     }
 
-    #[doc(hidden)]
-    pub fn stacks(&self) -> Vec<Stack> {
+    pub(crate) fn stacks(&self) -> Vec<Stack> {
         match *self {}
     }
 

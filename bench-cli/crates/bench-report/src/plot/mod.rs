@@ -108,16 +108,14 @@ pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Resu
 pub const LATENCY_FIT: &str = "latency-fit";
 
 /// The file name of the plot of messages.
-#[doc(hidden)]
-pub const MESSAGES: &str = "msgs-per-op";
+pub(crate) const MESSAGES: &str = "msgs-per-op";
 
 const BYTES: &str = "bytes-per-op";
 
 const FRONTIER: &str = "frontier";
 
 /// The file name of the plot of waiting and network time, which needs the routes in `routes.csv`.
-#[doc(hidden)]
-pub const BREAKDOWN: &str = "latency-breakdown";
+pub(crate) const BREAKDOWN: &str = "latency-breakdown";
 
 /// The file name of the effects plot, which needs two varying parameters.
 pub const EFFECTS: &str = "effects";

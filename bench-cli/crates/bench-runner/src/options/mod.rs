@@ -11,8 +11,7 @@ pub mod batcher;
 pub mod durations;
 pub mod engine;
 pub mod list;
-#[doc(hidden)]
-pub mod maelstrom;
+pub(crate) mod maelstrom;
 pub mod node;
 pub mod setting_table;
 pub mod shell;

@@ -5,8 +5,7 @@
 //! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`, and routes in
 //! `routes.csv`. All three files are parsed by [`lines`] and written by [`table_file`].
 
-#[doc(hidden)]
-pub mod attempts;
+pub(crate) mod attempts;
 mod causes;
 mod cell;
 pub mod columns;
@@ -131,8 +130,7 @@ impl RunRecord {
     }
 
     /// Returns what the node did wrong in a run that is ok all the same.
-    #[doc(hidden)]
-    pub fn warning(&self) -> Option<&str> {
+    pub(crate) fn warning(&self) -> Option<&str> {
         self.metrics().filter(|_| self.is_ok())?.complaints.first().map(String::as_str)
     }
 

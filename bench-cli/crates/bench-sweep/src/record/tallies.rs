@@ -76,8 +76,7 @@ impl RunRecord {
     /// Returns the factor from the msgs/op of this short run to those of a run with `stretch` times its operations.
     ///
     /// The recovery and the final reads do not grow with the operations.
-    #[doc(hidden)]
-    pub fn cost_factor_of_longer_run(&self, stretch: f64) -> Option<f64> {
+    pub(crate) fn cost_factor_of_longer_run(&self, stretch: f64) -> Option<f64> {
         let tally = Tally::of(self)?;
         let growing_messages = tally.messages_before_recovery as f64 / tally.messages.max(1) as f64;
         let final_reads = self.settings().client_count() as f64;
