@@ -204,7 +204,7 @@ check-fuzz: ## Type-check the fuzz targets
 
 .PHONY: deny
 deny: ## Check the dependencies' advisories, licences and sources (needs cargo-deny)
-	$(CARGO) deny --config .deny.toml check
+	$(CARGO) deny check
 
 .PHONY: soak-embedded
 soak-embedded: build ## Check that SOAK_RUNS (40) short runs in a row leave memory, files and processes flat
