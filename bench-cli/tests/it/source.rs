@@ -50,7 +50,7 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         messages.iter().copied().fold(0.0, f64::max) > 2.0 * messages.iter().copied().fold(9.0, f64::min),
         "{messages:?}"
     );
-    assert_eq!(fs::read_dir(place.0.path()).unwrap().count(), 4, "only the sweep is new");
+    assert_eq!(fs::read_dir(place.0.path()).unwrap().count(), 3, "only the sweep is new");
 
     assert!(
         Command::new("git")
