@@ -15,6 +15,8 @@ pub struct Labels {
     stars: Vec<Rect>,
     /// The lines that labels should avoid, each approximated by a chain of small squares.
     lines: Vec<Rect>,
+    /// Whether labels get an opaque background, so that no line strikes them through.
+    hides_lines: bool,
 }
 
 impl Labels {
@@ -38,6 +40,21 @@ impl Labels {
         const RADIUS: f64 = 9.0;
         self.avoid(point, RADIUS);
         self.stars.push(Rect::around(point, RADIUS));
+    }
+
+    #[cfg(test)]
+    pub(super) fn places(&self) -> &[Rect] {
+        &self.labels
+    }
+
+    /// Calls `write` as if the chart had no lines. Its labels hide those that they lie on.
+    pub(super) fn over_lines(&mut self, write: impl FnOnce(&mut Labels) -> bool) -> bool {
+        let lines = std::mem::take(&mut self.lines);
+        self.hides_lines = true;
+        let is_written = write(self);
+        self.hides_lines = false;
+        self.lines.extend(lines);
+        is_written
     }
 
     /// Calls `write` as if the chart had no lines and no points but its stars.
@@ -97,20 +114,17 @@ impl Labels {
         font: i32,
         colour: Colour,
     ) -> bool {
-        if self.write(canvas, (point, f64::INFINITY), label, font, colour) {
-            return true;
-        }
-        let lines = std::mem::take(&mut self.lines);
-        let is_written = self.write(canvas, (point, f64::INFINITY), label, font, colour);
-        self.lines.extend(lines);
-        is_written
+        let mut write =
+            |labels: &mut Labels| labels.write(canvas, (point, f64::INFINITY), label, font, colour);
+        write(self) || self.over_lines(write)
     }
 
-    /// Writes a label on a translucent white background, which keeps it legible over lines.
+    /// Writes a label on a white background, which keeps it legible over the grid.
     fn draw_label(&mut self, canvas: &mut Canvas, place: Rect, label: &str, font: i32, colour: Colour) {
         let Rect { left, top, width, height } = place;
         let padded = Rect { left: left - 2.0, width: width + 4.0, ..place };
-        canvas.shade([(padded.left, top), (padded.left + padded.width, top + height)], WHITE, 0.6);
+        let opacity = if self.hides_lines { 1.0 } else { 0.6 };
+        canvas.shade([(padded.left, top), (padded.left + padded.width, top + height)], WHITE, opacity);
         canvas.write(
             (left.round() as i32, (top + height / 2.0).round() as i32),
             label,
@@ -122,7 +136,9 @@ impl Labels {
 
     /// Finds the best free rectangle of `width` × `height` within `reach` pixels of a point.
     fn place(&self, (x, y): Position, width: f64, height: f64, reach: f64) -> Option<Rect> {
-        const DISTANCES: [f64; 11] = [7.0, 12.0, 18.0, 26.0, 36.0, 48.0, 62.0, 80.0, 100.0, 125.0, 150.0];
+        /// A label fits between two close lines at the second distance.
+        const DISTANCES: [f64; 12] =
+            [7.0, 3.0, 12.0, 18.0, 26.0, 36.0, 48.0, 62.0, 80.0, 100.0, 125.0, 150.0];
         /// Within this distance, a leader line may overlap the labelled point's own marker.
         const OWN_RADIUS: f64 = 7.0;
         // In order of preference: right, left, above, below, then the diagonals.
@@ -159,7 +175,7 @@ impl Labels {
         };
         let mut best: Option<(f64, Rect)> = None;
         for (distance, place) in candidates {
-            // Candidates are sorted by distance, which is a lower bound on their cost.
+            // Distances are a lower bound on the cost, and grow after the second.
             if best.is_some_and(|(min_cost, _)| min_cost <= distance) {
                 break;
             }

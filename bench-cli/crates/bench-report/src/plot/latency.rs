@@ -133,7 +133,7 @@ pub(crate) fn render(
             let all = panel.curves.iter().flat_map(|curve| curve.runs.iter().chain(&curve.further));
             recommended::avoid_runs(&mut chart, all);
             panel.strip.draw(&mut chart);
-            limits.iter().for_each(|limit| limit.label(&mut chart));
+            LimitLine::label_all(&limits, &mut chart);
         }
     }))
 }
@@ -239,7 +239,7 @@ impl<'a> LatencyPanel<'a> {
 
     /// Lays out the equations within `width` pixels.
     fn equations(&self, width: i32, page: Page) -> Vec<KeyRow> {
-        let mut curves = Vec::new();
+        let mut curves: Vec<(Look, String, String)> = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
                 Ok(fit) => {
@@ -250,7 +250,9 @@ impl<'a> LatencyPanel<'a> {
                     None => (curve.quantile.label().to_owned(), error.to_string()),
                 },
             };
-            curves.push((curve.look(), text, remark));
+            // The quantiles usually lack a line for one reason.
+            let is_told = curve.fit.is_err() && curves.iter().any(|(.., earlier)| *earlier == remark);
+            curves.push((curve.look(), text, if is_told { String::new() } else { remark }));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
         let remark = self.remark();

@@ -9,6 +9,8 @@ use bench_sweep::spec::Limits;
 
 const FONT_SIZE: i32 = 15;
 const DOTS: (i32, i32) = (2, 3);
+/// A label's distances from its line, in pixels. Beyond the first, a leader line shows where it belongs.
+const REACHES: [f64; 4] = [7.0, 26.0, 62.0, f64::INFINITY];
 
 /// One limit on one metric, or the level of one design.
 pub(super) struct LimitLine {
@@ -53,21 +55,33 @@ impl LimitLine {
         chart.avoid_line(&ends);
     }
 
-    /// Writes the label at the first free place along the line. In a crowded chart it covers runs, or gets a leader line.
-    pub(super) fn label(&self, chart: &mut Chart<'_>) {
-        const PLACES: u32 = 24;
-        /// The label's maximum distance from the line, in pixels. Farther away, it could seem to belong to
-        /// another line.
-        const REACH: f64 = 7.0;
-        let places: Vec<Position> =
-            chart.axes.x.steps(PLACES).map(|x| chart.position((x, self.value))).collect();
-        let Chart { canvas, labels, .. } = chart;
-        if self.write_at_any(labels, canvas, &places, REACH) {
-            return;
+    /// Labels all `lines` of a chart. Those with room beside them come first, so that no other label takes it.
+    pub(super) fn label_all(lines: &[LimitLine], chart: &mut Chart<'_>) {
+        let mut crowded = Vec::new();
+        for line in lines {
+            let places = line.places(chart);
+            if !line.write_at_any(&mut chart.labels, chart.canvas, &places, REACHES[0]) {
+                crowded.push(line);
+            }
         }
-        labels.over_runs(|labels| {
-            [REACH, f64::INFINITY].into_iter().any(|reach| self.write_at_any(labels, canvas, &places, reach))
-        });
+        crowded.into_iter().for_each(|line| line.label_farther_away(chart));
+    }
+
+    /// Writes the label as near to the line as there is room. Only without any does it hide lines, and then runs.
+    fn label_farther_away(&self, chart: &mut Chart<'_>) {
+        let places = self.places(chart);
+        let Chart { canvas, labels, .. } = chart;
+        let mut write = |labels: &mut Labels| {
+            REACHES.into_iter().any(|reach| self.write_at_any(labels, canvas, &places, reach))
+        };
+        if !write(labels) && !labels.over_lines(&mut write) {
+            labels.over_runs(write);
+        }
+    }
+
+    fn places(&self, chart: &Chart<'_>) -> Vec<Position> {
+        const STEPS: u32 = 24;
+        chart.axes.x.steps(STEPS).map(|x| chart.position((x, self.value))).collect()
     }
 
     fn write_at_any(
@@ -79,5 +93,38 @@ impl LimitLine {
     ) -> bool {
         let colour = style::darker(self.look.colour);
         places.iter().any(|&place| labels.write(canvas, (place, reach), &self.label, FONT_SIZE, colour))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plot::axes::{Axes, Axis};
+    use crate::plot::overlaps::Rect;
+    use crate::plot::page::Page;
+
+    #[test]
+    fn crowded_limits_are_labelled_off_all_runs_and_lines() {
+        let runs = [(50.0, 300.0), (100.0, 450.0), (200.0, 650.0), (300.0, 900.0), (1800.0, 8000.0)];
+        let lines = [400.0, 600.0, 1000.0, 2000.0].map(|value| {
+            LimitLine::level(value, format!("3d: median < {value} ms"), Look::solid(style::INK))
+        });
+        Canvas::draw(Page::SCREEN, (620, 500), |canvas| {
+            let x = Axis::linear(1800.0);
+            let y = Axis::linear(8000.0);
+            let mut chart = Chart::new(canvas, Axes { left: 90, top: 10, width: 490, height: 420, x, y });
+            lines.iter().for_each(|line| line.draw(&mut chart));
+            runs.iter().for_each(|run| chart.avoid(*run, 4.0));
+            LimitLine::label_all(&lines, &mut chart);
+            assert_eq!(chart.labels.places().len(), lines.len());
+            for place in chart.labels.places() {
+                assert!(runs.iter().all(|run| !place.overlaps(&Rect::around(chart.position(*run), 4.0))));
+                let heights = lines.iter().map(|line| chart.position((0.0, line.value)).1);
+                assert!(
+                    heights.into_iter().all(|y| y < place.top || y > place.top + place.height),
+                    "{place:?}"
+                );
+            }
+        });
     }
 }

@@ -105,7 +105,7 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
             panel.iter().for_each(|curve| curve.draw(&mut chart, max_points));
             let runs: Vec<_> = panel.iter().map(|curve| (curve.series, &*curve.runs)).collect();
             recommended::mark(&mut chart, recommended, &runs);
-            limits.iter().for_each(|limit| limit.label(&mut chart));
+            LimitLine::label_all(&limits, &mut chart);
             top += height + axes::BELOW;
         }
     }))

@@ -108,14 +108,14 @@ pub(super) fn render(
             // A line's label must lie on it, whereas that of a star can move away.
             recommended::avoid_runs(&mut chart, runs.iter().flat_map(|(_, runs)| *runs));
             recommended::reserve(&mut chart, &recommended::locate(recommended, &runs));
-            lines[index].iter().for_each(|line| line.label(&mut chart));
+            LimitLine::label_all(&lines[index], &mut chart);
             recommended::mark(&mut chart, recommended, &runs);
         }
     }))
 }
 
-/// Gives each series of each sweep a look of its own. If there are too few colours, a series keeps its look in all
-/// sweeps, and dashes tell the sweeps apart: the first is dashed, and the last is solid.
+/// Gives each series of each sweep a look of its own. If sweeps with several series have too many, a series keeps its look
+/// in all sweeps, and dashes tell the sweeps apart: the first is dashed, and the last is solid.
 fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     const EARLIER: [(i32, i32); 4] = [(6, 4), (2, 3), (14, 4), (3, 8)];
     let mut distinct: Vec<&Series<'_>> = Vec::new();
@@ -131,7 +131,8 @@ fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     };
     let all =
         sweeps.iter().enumerate().flat_map(|(index, (_, series))| series.iter().map(move |one| (index, one)));
-    if all.clone().count() > style::MAX_COLOURS {
+    let count = all.clone().count();
+    if count > style::MAX_COLOURS && count > sweeps.len() {
         return all.map(|(index, series)| look(index, series)).collect();
     }
     // The other plots of these sweeps choose the same colours.
@@ -266,5 +267,18 @@ mod tests {
         records[0].run.settings.workload = "kafka".parse().unwrap();
         let svg = draw(&[("log".to_owned(), Series::group(&records))]).unwrap();
         assert!(svg.contains("median operation latency") && !svg.contains("stable latency"));
+    }
+
+    #[test]
+    fn designs_of_one_name_can_be_told_apart_however_many() {
+        let records = [example(50, 1), example(400, 1)];
+        for count in [6, 8, 20] {
+            let sweeps = vec![(String::new(), Series::group(&records)); count];
+            let looks = looks(&sweeps);
+            for (index, look) in looks.iter().enumerate() {
+                assert!(!looks[..index].contains(look), "{looks:?}");
+                assert!(count > 8 || looks[..index].iter().all(|other| other.colour != look.colour));
+            }
+        }
     }
 }

@@ -171,7 +171,7 @@ pub(super) fn draw(
                 stars.extend(Recommended::at(recommended, one, one.x(first)).zip(last));
             }
             recommended::draw_stars(&mut chart, &stars, &names);
-            limits.iter().for_each(|limit| limit.label(&mut chart));
+            LimitLine::label_all(&limits, &mut chart);
         }
     }))
 }

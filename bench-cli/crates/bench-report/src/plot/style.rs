@@ -70,7 +70,7 @@ impl Look {
     }
 }
 
-const BLUE: Colour = Colour(0x00, 0x72, 0xb2);
+pub(super) const BLUE: Colour = Colour(0x00, 0x72, 0xb2);
 pub(super) const GREEN: Colour = Colour(0x00, 0x9e, 0x73);
 pub(super) const VERMILION: Colour = Colour(0xd5, 0x5e, 0x00);
 pub(super) const ORANGE: Colour = Colour(0xe6, 0x9f, 0x00);
@@ -78,6 +78,9 @@ const SKY: Colour = Colour(0x56, 0xb4, 0xe9);
 const PINK: Colour = Colour(0xcc, 0x79, 0xa7);
 const TEAL: Colour = Colour(0x11, 0x4b, 0x4b);
 const BROWN: Colour = Colour(0x7f, 0x4f, 0x24);
+const OLIVE: Colour = Colour(0x7f, 0xa0, 0x1e);
+const CRIMSON: Colour = Colour(0xb3, 0x12, 0x3f);
+const INDIGO: Colour = Colour(0x45, 0x45, 0xd0);
 
 /// Returns the look of a quantile: darker for higher quantiles, in a hue that no series uses. Lines are solid
 /// because dashes mark a poor fit.
@@ -124,15 +127,16 @@ pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
 }
 
 fn of_other(index: usize) -> Look {
-    const COLOURS: [Colour; MAX_COLOURS] = [ORANGE, SKY, BROWN, PINK, TEAL];
+    const COLOURS: [Colour; MAX_COLOURS] = [ORANGE, SKY, BROWN, PINK, TEAL, OLIVE, CRIMSON, INDIGO];
     const MARKERS: [Marker; 4] = [Marker::Diamond, Marker::Triangle, Marker::Square, Marker::Circle];
     const DASHES: [Option<(i32, i32)>; 4] = [Some((2, 3)), Some((12, 4)), Some((5, 4)), None];
-    let of_four = index % MARKERS.len();
+    // A colour that comes back gets another marker.
+    let of_four = (index + index / COLOURS.len()) % MARKERS.len();
     Look { colour: COLOURS[index % COLOURS.len()], marker: MARKERS[of_four], dash: DASHES[of_four] }
 }
 
 /// How many series without a strategy have colours of their own.
-pub(super) const MAX_COLOURS: usize = 5;
+pub(super) const MAX_COLOURS: usize = 8;
 
 /// The light end of the sequential colour scale.
 pub const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);
