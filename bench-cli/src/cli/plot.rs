@@ -12,10 +12,10 @@ use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, plot};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::{csv_of, has_rows};
-use bench_sweep::campaign::sweep::versions::History;
+use bench_sweep::campaign::sweep::versions::{History, read_named};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 use clap::Args;
@@ -56,7 +56,7 @@ pub struct PlotArgs {
     /// [default: the latest in results or this folder]
     #[arg(value_name = "SWEEP")]
     csvs: Vec<PathBuf>,
-    /// Also show the earlier versions of the sweep, each as a design
+    /// Show what each edit gave: all versions of the sweep, each at its answer
     #[arg(long)]
     versions: bool,
     /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
@@ -127,52 +127,94 @@ impl PaperArgs {
 }
 
 impl PlotArgs {
-    /// Lists the sweeps to draw. Versions come oldest first.
-    fn sweeps(&self) -> anyhow::Result<Vec<PathBuf>> {
-        let mut named = self.csvs.clone();
-        if named.is_empty() {
-            named.push(latest::sweep(Path::new("."))?);
-            errln!("the latest sweep: {}", named[0].display());
+    fn named_sweeps(&self) -> anyhow::Result<Vec<PathBuf>> {
+        if !self.csvs.is_empty() {
+            return Ok(self.csvs.clone());
         }
-        let mut sweeps = Vec::new();
-        for sweep in named {
-            if self.versions {
-                sweeps.extend(versions_of(sweep));
-            } else {
-                sweeps.push(sweep);
-            }
+        let latest = latest::sweep(Path::new("."))?;
+        errln!("the latest sweep: {}", latest.display());
+        Ok(vec![latest])
+    }
+
+    /// Draws the figure of `versions`, unless there is only one, or `--plot` names another figure.
+    fn draw_versions(&self, versions: &Versions) -> anyhow::Result<Option<String>> {
+        if versions.all.len() < 2 || self.plot.is_some() {
+            return Ok(None);
         }
-        Ok(sweeps)
+        let named = read_named(&versions.all);
+        let stored = named.last().and_then(|latest| latest.runs.spec.as_ref());
+        let given = self.limits.given();
+        let limits = match stored {
+            Some(spec) if !given.is_empty() => Goal::overlaid(&spec.limits, &given),
+            _ => given,
+        };
+        Ok(Some(plot::versions::draw(&named, &limits, &self.paper.rename, self.paper.page()?)))
     }
 }
 
-/// Lists the versions of `sweep` that have rows, oldest first. Says what the others lack.
-fn versions_of(sweep: PathBuf) -> Vec<PathBuf> {
-    let versions = History::read(&csv_of(&sweep).with_file_name(""), true, None).distinct();
-    let (with_rows, others): (Vec<PathBuf>, Vec<PathBuf>) =
-        versions.into_iter().partition(|version| has_rows(version));
-    if with_rows.is_empty() {
-        return vec![sweep];
+/// The folders that `--versions` stands for, oldest first.
+#[derive(Default)]
+struct Versions {
+    all: Vec<PathBuf>,
+    /// Those that tables and curves can show.
+    with_rows: Vec<PathBuf>,
+}
+
+impl Versions {
+    /// Adds the versions of `sweep`, and says what those without rows lack.
+    fn add(&mut self, sweep: &Path) {
+        let all = History::read(&csv_of(sweep).with_file_name(""), true, None).distinct();
+        if all.len() == 1 {
+            errln!("note: {} has no other version; edit the node, and repeat its sweep", sweep.display());
+            self.with_rows.push(sweep.to_owned());
+        } else {
+            for version in &all {
+                if has_rows(version) {
+                    self.with_rows.push(version.clone());
+                } else if let Err(error) = StoredSweep::rows(version) {
+                    errln!("note: {error}");
+                }
+            }
+        }
+        self.all.extend(all);
     }
-    for error in others.iter().filter_map(|version| StoredSweep::rows(version).err()) {
-        errln!("note: {error}");
-    }
-    if with_rows.len() == 1 {
-        errln!(
-            "note: {} has no other version with a whole run; edit the node, and repeat its sweep",
-            with_rows[0].display()
-        );
-    }
-    with_rows
 }
 
 /// Redraws the plots and the report of one sweep, or compares several sweeps.
 pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
-    let sweeps = args.sweeps()?;
-    let path = match sweeps.as_slice() {
-        [one] => one,
-        several => return compare_all(args, several),
-    };
+    let named = args.named_sweeps()?;
+    let mut versions = Versions::default();
+    if args.versions {
+        named.iter().for_each(|sweep| versions.add(sweep));
+    }
+    let of_versions = args.draw_versions(&versions)?;
+    let sweeps = if versions.with_rows.is_empty() { &named } else { &versions.with_rows };
+    let is_gate = args.fail_if.given() || args.fail_on_regression;
+    match (sweeps.as_slice(), of_versions) {
+        ([_], Some(svg)) if !is_gate && (args.output.is_some() || versions.with_rows.is_empty()) => {
+            write_only_versions(args, &versions, &svg).map(|()| ExitCode::SUCCESS)
+        }
+        ([one], _) => plot_one(args, one),
+        (several, of_versions) => compare_all(args, several, of_versions),
+    }
+}
+
+/// Writes the figure of versions of which at most one has rows, so that there is nothing to compare.
+fn write_only_versions(args: &PlotArgs, versions: &Versions, svg: &str) -> anyhow::Result<()> {
+    args.output.as_deref().map_or(Ok(()), plot::check_output)?;
+    if args.formats.has_markdown() && !versions.with_rows.is_empty() {
+        let sweeps = Sweeps::read(&versions.with_rows, args.limits.given())?;
+        let combined = sweeps.combine(View::new(&sweeps.limits()));
+        out!("{}", markdown::comparison::designs(&combined, &args.paper.rename));
+    }
+    let latest = versions.all.last().context("no sweep is given")?;
+    let file = args.output.clone().unwrap_or_else(|| latest.join(COMPARISON));
+    write_picture(svg, &file)?;
+    errln!("drew {}", file.display());
+    Ok(())
+}
+
+fn plot_one(args: &PlotArgs, path: &Path) -> anyhow::Result<ExitCode> {
     ensure!(
         !args.fail_on_regression && !args.subset.subset,
         UsageError::new("--fail-on-regression and --subset compare sweeps; give the CSV of a second one")
@@ -261,8 +303,9 @@ fn redraw(
     Ok(())
 }
 
-/// Draws several sweeps together, names the best configuration of each, and compares those that have pairs.
-fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
+/// Draws several sweeps together, names the best configuration of each, and compares those that have pairs. The
+/// figure `of_versions` replaces their curves.
+fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<String>) -> anyhow::Result<ExitCode> {
     ensure!(
         !args.fail_if.given(),
         UsageError::new("--fail-if applies to one sweep; to gate several, use --fail-on-regression")
@@ -305,9 +348,10 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
     } else {
         Some(compare::report(&compared, &sweeps, Some(&combined))?)
     };
-    let svg = match &args.plot {
-        Some(name) => figures.draw(name)?,
-        None => figures.draw_comparison(&combined)?,
+    let svg = match (&args.plot, of_versions) {
+        (Some(name), _) => figures.draw(name)?,
+        (None, Some(svg)) => svg,
+        (None, None) => figures.draw_comparison(&combined)?,
     };
     let write =
         |file: &Path| write_picture(&svg, file).map(|()| format.note(&format!("drew {}\n", file.display())));

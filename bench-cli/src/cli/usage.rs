@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_runner::challenge::Challenge;
 use bench_runner::errln;
 use bench_runner::error::RunError;
 use bench_runner::options::shell;
@@ -74,7 +75,9 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         let bin =
             words.windows(3).find(|three| three[0] == "--bin" && three[2] == stray).map(|three| &three[1]);
         let build = bin.and_then(|bin| build_instead(&format!("{bin} {stray}")));
-        let tip = if let Some(build) = build {
+        let tip = if Challenge::from_names(&stray).is_ok() {
+            format!("to name a challenge, write --challenge {stray}")
+        } else if let Some(build) = build {
             format!("--bin takes a program, not a command that builds it: {build}")
         } else if let Some((bin, rest)) = bin.and_then(|bin| node_command(bin, &[stray])) {
             format!("--bin takes one file; write --bin {bin} --node-args {}", shell::quote(&rest))

@@ -125,14 +125,14 @@ fn too_many_hops_lead_to_another_topology_that_passes() {
         format!("sweep {NODE} --node-count 7 --topology line --batch-timeout 120 --max-latency 400ms");
     let said = says(&place, &sweep, 0, "no timeout can pass");
     assert!(
-        said.contains("missed: max") && unwrapped(&said).contains("for 6 hops. It needs fewer hops"),
+        said.contains("missed: max") && unwrapped(&said).contains("over 6 hops. It needs fewer hops"),
         "{said}"
     );
     let flags = said.lines().find_map(|line| line.split_once("bench-cli sweep ")).unwrap().1;
     says(&place, &format!("sweep {flags}"), 0, "passes with the fewest messages");
     // The slowest route has 600 ms on the network, but reads see less.
     let said = says(&place, "plot out --max-latency 595ms -o fit.svg", 0, "no measured configuration passes");
-    assert!(unwrapped(&said).contains("on the network for 6 hops") && !said.contains("It needs"), "{said}");
+    assert!(unwrapped(&said).contains("over 6 hops") && !said.contains("It needs"), "{said}");
 }
 
 /// Starts `sweep`, and interrupts it once it has printed `sign`. Returns its exit status and what it printed after that.

@@ -56,6 +56,33 @@ fn a_version_stores_its_series_its_code_and_its_commit() {
 }
 
 #[test]
+fn the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_answer() {
+    let place = Place::with_plots();
+    git(&place, "init");
+    let sweep = "sweep --source . --vary WAIT_MS --engine simulated --node-count 2 --rate 20 --time-limit 2 --recovery 2 \
+                 --max-latency 500ms --seed 1 --name mine --answer-only";
+    for (subject, line, status) in [("Crash", "exit 1", 1), ("Batch", "", 0)] {
+        write_node(&place, line);
+        git(&place, "add node");
+        git(&place, &format!("commit -m {subject}"));
+        let skips_check = if status == 0 { "" } else { " --skip-preflight" };
+        says(&place, &format!("{sweep}{skips_check}"), status, "");
+    }
+    says(&place, "plot results/mine --versions -o versions.svg", 0, "drew versions.svg");
+    let figure = fs::read_to_string(place.path("versions.svg")).unwrap();
+    let position = |text: &str| figure.find(text).unwrap_or_else(|| panic!("{text} is not in {figure}"));
+    assert!(position("failed: crashed<") < position(">Crash<") && position(">Crash<") < position(">Batch<"));
+
+    let report = fs::read_to_string(place.path("results/mine/report.html")).unwrap();
+    let (summary, _) = report.split_once("<nav").unwrap();
+    assert!(summary.contains("class=\"answer\"") && summary.contains(">Crash<"), "{summary}");
+    assert_eq!(
+        (report.matches("For the fitted line").count(), report.matches("a fit needs").count()),
+        (1, 0)
+    );
+}
+
+#[test]
 fn only_our_files_move_and_the_moved_report_names_no_other_sweep() {
     let place = swept("--out results");
     fs::create_dir(place.path("results/figures")).unwrap();

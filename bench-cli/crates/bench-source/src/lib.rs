@@ -117,6 +117,8 @@ pub struct Source {
     /// Made on first use, since only sweeps need it.
     survey: OnceLock<Survey>,
     warning_of_newer_files: Once,
+    /// Completed once the figures of a short run of the source as it is written are printed.
+    first_figures: Once,
     is_quiet: bool,
 }
 
@@ -196,6 +198,7 @@ impl Source {
             description: None,
             survey: OnceLock::new(),
             warning_of_newer_files: Once::new(),
+            first_figures: Once::new(),
             project,
             profile,
             files,

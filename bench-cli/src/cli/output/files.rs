@@ -13,9 +13,11 @@ use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::campaign::sweep::versions::{History, read_named};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ROUTES_FILE, RunRecord};
+use bench_sweep::spec::Node;
 
 use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
@@ -93,7 +95,11 @@ pub fn write_all(
     };
     let Outputs { title, csv, .. } = outputs;
     let folder = outputs.absolute_folder();
-    let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
+    let mut shown = pictures.clone();
+    if plots != Plots::Skipped {
+        shown.extend(draw_versions(sweep, outputs));
+    }
+    let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &shown, progress: None };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
     let names = pictures
         .iter()
@@ -119,6 +125,19 @@ fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<
     Ok(outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat()))
 }
 
+/// Draws the versions up to this one, if there are several. Only the report has the figure, since a file of that name
+/// may be the user's.
+fn draw_versions(sweep: Sweep<'_>, outputs: &Outputs) -> Option<Picture> {
+    /// Each takes time to read, at the end of every sweep.
+    const MAX_VERSIONS: usize = 20;
+    if sweep.spec?.node == Node::Bundled || !outputs.prefix.is_empty() {
+        return None;
+    }
+    let folders = History::read(&outputs.folder, true, None).distinct();
+    let recent = &folders[folders.len().saturating_sub(MAX_VERSIONS)..];
+    (recent.len() > 1).then(|| plot::versions::picture(&read_named(recent), sweep.limits))
+}
+
 /// Rewrites the reports of a sweep that has moved to `folder`, so that their commands name no other sweep.
 pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
     if !folder.join(REPORT).exists() {
@@ -136,7 +155,11 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
     };
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
     let outputs = Outputs::next_to(&stored.csv);
-    let pictures = if artifacts::has_plots(folder) { draw(&conclusions, &outputs)? } else { Vec::new() };
+    let mut pictures = Vec::new();
+    if artifacts::has_plots(folder) {
+        pictures = draw(&conclusions, &outputs)?;
+        pictures.extend(draw_versions(sweep, &outputs));
+    }
     let Outputs { title, csv, .. } = &outputs;
     let folder = outputs.absolute_folder();
     let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };

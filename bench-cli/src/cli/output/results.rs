@@ -43,8 +43,13 @@ impl Results {
         Results { groups }
     }
 
+    /// Leaves out the short run of the source as it is written.
+    pub fn skip_first_look(&mut self) {
+        self.groups.retain(|group| !(group.is_as_written && group.purpose == Purpose::Probe));
+    }
+
     /// Counts a run. Returns the line of its configuration if that was its last.
-    pub fn add(&mut self, record: &RunRecord, goal: &Goal) -> Option<String> {
+    pub fn add(&mut self, record: &RunRecord, goals: &[Goal]) -> Option<String> {
         let index = self.groups.iter().position(|group| group.planned.contains(&record.run))?;
         let group = &mut self.groups[index];
         group.records.retain(|earlier| earlier.run != record.run);
@@ -52,29 +57,29 @@ impl Results {
         if group.records.len() < group.planned.len() {
             return None;
         }
-        self.groups.remove(index).line(goal)
+        self.groups.remove(index).line(goals)
     }
 
     /// Returns the lines of the configurations whose other runs were not needed.
-    pub fn finish(&mut self, goal: &Goal) -> Vec<String> {
-        self.groups.drain(..).filter_map(|group| group.line(goal)).collect()
+    pub fn finish(&mut self, goals: &[Goal]) -> Vec<String> {
+        self.groups.drain(..).filter_map(|group| group.line(goals)).collect()
     }
 }
 
 impl Group {
     /// Returns `None` if no run has anything to show. A failed one has a line of its own.
-    fn line(&self, goal: &Goal) -> Option<String> {
+    fn line(&self, goals: &[Goal]) -> Option<String> {
         let correct: Vec<&RunRecord> = self.records.iter().filter(|record| record.is_ok()).collect();
         let first = self.records.first()?;
         let name = self.name(&first.run);
         match self.purpose {
             _ if correct.is_empty() => None,
             Purpose::Partitions => Some(format!("{name}, with {}: correct", Cuts::describe(&first.run))),
-            Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goal))),
+            Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goals))),
             Purpose::Check => {
-                Some(format!("{name}, {}: {}", count(correct.len(), "fresh run"), figures(&correct, goal)))
+                Some(format!("{name}, {}: {}", count(correct.len(), "fresh run"), figures(&correct, goals)))
             }
-            _ => Some(format!("{name}, {}: {}", count(correct.len(), "run"), figures(&correct, goal))),
+            _ => Some(format!("{name}, {}: {}", count(correct.len(), "run"), figures(&correct, goals))),
         }
     }
 
@@ -88,13 +93,18 @@ impl Group {
     }
 }
 
-/// Formats the medians, each with its limit if it misses that.
-fn figures(runs: &[&RunRecord], goal: &Goal) -> String {
+/// Formats the medians, each with the highest limit that it misses.
+fn figures(runs: &[&RunRecord], goals: &[Goal]) -> String {
     let mut figures = Vec::new();
     for metric in [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX] {
         let Some(spread) = metric.spread(runs.iter().copied()) else { continue };
-        let missed = goal.bound(metric).filter(|limit| spread.median >= *limit);
-        let limit = missed.map(|limit| format!(" (limit {limit})")).unwrap_or_default();
+        let limits = goals.iter().filter_map(|goal| Some((goal.challenge, goal.bound(metric)?)));
+        let missed = limits.filter(|(_, limit)| spread.median >= *limit).max_by(|a, b| a.1.total_cmp(&b.1));
+        let limit = match missed {
+            Some((Some(challenge), limit)) if goals.len() > 1 => format!(" (limit {limit} of {challenge})"),
+            Some((_, limit)) => format!(" (limit {limit})"),
+            None => String::new(),
+        };
         figures.push(if metric == MetricDef::MSGS_PER_OP {
             format!("{:.2} msgs/op{limit}", spread.median)
         } else {
@@ -102,4 +112,24 @@ fn figures(runs: &[&RunRecord], goal: &Goal) -> String {
         });
     }
     figures.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::with_max;
+    use bench_sweep::spec::Limits;
+
+    use super::*;
+
+    #[test]
+    fn a_figure_names_the_challenge_whose_limit_it_misses() {
+        let goals = Limits::CHALLENGES.map(|limits| limits.goal());
+        let max = |ms, goals: &[Goal]| {
+            figures(&[&with_max(350, 1, ms)], goals).split("max ").last().unwrap().to_owned()
+        };
+        assert_eq!(max(500, &goals), "500 ms");
+        assert_eq!(max(700, &goals), "700 ms (limit 600 of 3d)");
+        assert_eq!(max(2500, &goals), "2500 ms (limit 2000 of 3e)");
+        assert_eq!(max(2500, &goals[1..]), "2500 ms (limit 2000)");
+    }
 }

@@ -204,7 +204,7 @@ impl LocalSweep {
                 "unless --source or --batcher has one series, with a limit on latency",
             );
         }
-        let mut narration = Narration::new(screen, &question, &options.directory, self.version.as_ref());
+        let mut narration = Narration::new(screen, &question, options, self.version.as_ref());
         if spec.engine == EngineKind::Maelstrom {
             narration.follow_proposals(&answer::attempts_so_far(options));
         }

@@ -9,6 +9,7 @@ use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, patch_file};
+use bench_sweep::campaign::sweep::Options;
 use bench_sweep::campaign::sweep::versions::Version;
 use bench_sweep::campaign::sweep::{Event, Observer};
 use bench_sweep::record::RunRecord;
@@ -17,6 +18,7 @@ use bench_sweep::spec::RunSpec;
 use crate::cli::output::progress::Screen;
 use crate::cli::output::results::Results;
 use crate::cli::output::{answer, artifacts};
+use bench_source::Source;
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
@@ -33,19 +35,22 @@ pub(super) struct Narration<'a> {
     is_simulated_part: bool,
     has_offered_to_stop: bool,
     has_told_loss: bool,
+    /// Whether the search for the batch timeout has printed a short run of the source as it is written.
+    has_shown_first_look: bool,
 }
 
 impl<'a> Narration<'a> {
     pub fn new(
         screen: &'a mut Screen,
         question: &'a Question,
-        directory: &'a Path,
+        options: &'a Options,
         version: Option<&'a Version>,
     ) -> Narration<'a> {
         Narration {
             screen,
             question,
-            directory,
+            directory: &options.directory,
+            has_shown_first_look: options.kept_node.source().is_some_and(Source::has_shown_figures),
             version,
             results: Results::default(),
             announced: Vec::new(),
@@ -59,9 +64,9 @@ impl<'a> Narration<'a> {
     pub fn of_simulation(
         screen: &'a mut Screen,
         question: &'a Question,
-        directory: &'a Path,
+        options: &'a Options,
     ) -> Narration<'a> {
-        let mut narration = Narration::new(screen, question, directory, None);
+        let mut narration = Narration::new(screen, question, options, None);
         narration.is_simulated_part = true;
         narration
     }
@@ -97,9 +102,8 @@ impl<'a> Narration<'a> {
         Ok(())
     }
 
-    /// Returns the limits beside which results are shown: the last, as for `best.patch`.
-    fn goal(&self) -> Goal {
-        self.question.limits.last().map(|limits| limits.goal()).unwrap_or_default()
+    fn goals(&self) -> Vec<Goal> {
+        self.question.limits.iter().map(|limits| limits.goal()).collect()
     }
 
     /// Returns whether `record` rules out its value for the node itself, within all limits.
@@ -211,8 +215,8 @@ impl Observer for Narration<'_> {
             artifacts::withdraw(self.directory, &patch_file(self.directory, &record.run))?;
         }
         let lines = match &event {
-            Event::Completed(_, record) => Vec::from_iter(self.results.add(record, &self.goal())),
-            Event::Ended => self.results.finish(&self.goal()),
+            Event::Completed(_, record) => Vec::from_iter(self.results.add(record, &self.goals())),
+            Event::Ended => self.results.finish(&self.goals()),
             _ => Vec::new(),
         };
         self.screen.on(event)?;
@@ -236,6 +240,9 @@ impl Narrator for Narration<'_> {
             plan.wave.as_ref().filter(|_| self.screen.hides_runs() && self.question.is_one_line())
         {
             self.results = Results::new(wave, |run| self.question.is_as_written(run));
+            if self.has_shown_first_look {
+                self.results.skip_first_look();
+            }
         }
         Ok(())
     }

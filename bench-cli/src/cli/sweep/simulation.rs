@@ -40,7 +40,7 @@ pub(super) fn run(
         campaign::run(
             simulated,
             of_simulation,
-            &mut Narration::of_simulation(screen, simulated, &of_simulation.directory),
+            &mut Narration::of_simulation(screen, simulated, of_simulation),
         )
     })?;
     if matches!(ended.end, End::Interrupted) {

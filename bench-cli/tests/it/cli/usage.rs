@@ -271,6 +271,9 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
     let spaced = cli_with(&["sweep", "--batch-timeouts", "5", "min"]).output().unwrap();
     let said = String::from_utf8_lossy(&spaced.stderr).into_owned();
     assert!(said.contains("tip: lists and durations have no spaces, such as 50,100 or 5min"), "{said}");
+    let bare_challenge = cli_with(&["sweep", ".", "3e"]).output().unwrap();
+    let said = String::from_utf8_lossy(&bare_challenge.stderr).into_owned();
+    assert!(said.contains("tip: to name a challenge, write --challenge 3e"), "{said}");
     let ranged = cli_with(&["sweep", "--batch-timeouts", "50-200"]).output().unwrap();
     let said = String::from_utf8_lossy(&ranged.stderr).into_owned();
     assert!(said.contains("the range \"50-200\" should be written as 50..=200:STEP, such as :50"), "{said}");

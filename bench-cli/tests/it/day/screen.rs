@@ -54,7 +54,9 @@ impl Screen {
 pub fn claims_change(line: &str) -> bool {
     let (figures, verdicts) = line.split_once("; ").unwrap_or((line, ""));
     let (figures, reservations) = figures.split_once(" (").unwrap_or((figures, ""));
-    let is_reserved = |metric| ["both", "single runs", metric].iter().any(|word| reservations.contains(word));
+    let is_reserved = |metric| {
+        ["both", "single runs", "too few runs", metric].iter().any(|word| reservations.contains(word))
+    };
     // b1f6f35f puts a reservation after each figure.
     let has_two = line.matches("(within the noise)").count() == 2;
     verdicts.contains('→')

@@ -95,8 +95,10 @@ pub fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
 
 /// Formats the settings and engines of the runs as a footer.
 pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
-    let records: Vec<&RunRecord> =
-        series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
+    settings_of_runs(series.into_iter().flat_map(|series| series.records.iter().copied()).collect())
+}
+
+pub(super) fn settings_of_runs(records: Vec<&RunRecord>) -> String {
     let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
     let engines = engines.into_iter().filter(|engine| !engine.is_empty()).collect::<Vec<_>>().join(" / ");
     let is_forecast = records.iter().any(|record| record.run.has_batcher());

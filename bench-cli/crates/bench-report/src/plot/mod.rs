@@ -1,7 +1,7 @@
 //! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
 //! [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
-//! [`overlay`] compares several, and [`store`] plots a single run. They are built from these parts:
+//! [`overlay`] compares several, [`versions`] shows what each edit gave, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
 //! |---|---|
@@ -63,6 +63,8 @@ mod side_by_side;
 pub mod store;
 pub mod style;
 mod verdicts;
+#[doc(hidden)]
+pub mod versions;
 
 #[doc(hidden)]
 pub use self::figures::Figures;

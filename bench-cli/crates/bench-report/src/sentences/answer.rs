@@ -242,7 +242,11 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     let mut clauses = vec![choice(decision, recommended, conclusions)];
     clauses.extend(reservations(decision));
     let mut text = format!("{title}: {}", clauses.join("; "));
-    let evidence = evidence(recommended, &decision.limits().goal());
+    // After "your 630 ms misses the limits", a mere "it" would be that value.
+    let has_other_subject = !fault_as_written(recommended, conclusions).is_empty() || clauses.len() > 1;
+    let subject =
+        if has_other_subject && decision.as_it_is().is_none() { &values(recommended.run()) } else { "It" };
+    let evidence = evidence(subject, recommended, &decision.limits().goal());
     if !evidence.is_empty() {
         text = format!("{text}. {}.", evidence.join(". "));
     }
@@ -446,7 +450,7 @@ pub fn values(run: &RunSpec) -> String {
 }
 
 /// Returns sentences on the runs that were made to check the recommendation.
-fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
+fn evidence(subject: &str, best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
     /// The ratio to a limit from which another machine or engine can make the difference.
     const TIGHT: f64 = 0.98;
     let has_survived = !best.best.has_unfit_design && best.partitioned.iter().all(|run| run.record.is_ok());
@@ -455,7 +459,7 @@ fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
     let survived = survived.collect::<Vec<_>>().join(", and one with ");
     let Some(fresh) = best.confirmation else {
         return (!survived.is_empty())
-            .then(|| format!("It passed a run with {survived}"))
+            .then(|| format!("{subject} passed a run with {survived}"))
             .into_iter()
             .collect();
     };
@@ -469,7 +473,10 @@ fn evidence(best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
         format!("Its {} came within {:.0} % of the limit", metric.label, (100.0 * (1.0 - load)).ceil())
     });
     let verb = if best.best.has_unfit_design { "met the limits in" } else { "passed" };
-    [format!("It {verb} {}{partitions}", count(passed.len(), "fresh run"))].into_iter().chain(tight).collect()
+    [format!("{subject} {verb} {}{partitions}", count(passed.len(), "fresh run"))]
+        .into_iter()
+        .chain(tight)
+        .collect()
 }
 
 /// Returns what speaks against the best configuration, as clauses.

@@ -1,6 +1,7 @@
 //! How a design has changed.
 
 use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::compare::NEGLIGIBLE;
 use bench_sweep::analysis::compare::answers::{Basis, Change, Side};
 use bench_sweep::analysis::compare::step::{Significance, Step};
@@ -17,7 +18,7 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
     let mut clauses = Vec::new();
     if !steps.is_empty() {
         let figures: Vec<String> = timeouts(last).into_iter().chain(steps.iter().map(figure)).collect();
-        clauses.push(figures.join(", ") + &reservation(&steps));
+        clauses.push(figures.join(", ") + &reservation(last, &steps));
     }
     for change in changes.iter().filter(|change| !change.limits.is_empty()) {
         let [before, after] = [&change.before, &change.after].map(verdict);
@@ -72,9 +73,18 @@ fn figure(&Step { metric, before, after, .. }: &Step) -> String {
 }
 
 /// Says in brackets which of the figures prove no change.
-fn reservation(steps: &[Step]) -> String {
+fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
     if steps.iter().any(|step| step.significance == Significance::Unknown) {
         return " (single runs)".to_owned();
+    }
+    // Beside a single run, even a large difference can fail the test. That does not make it noise.
+    let has_single_run = change.before.runs.len().min(change.after.runs.len()) == 1;
+    let is_unproven = |step: &Step| {
+        step.significance == Significance::WithinNoise
+            && (step.after - step.before).abs() > NEGLIGIBLE * step.before
+    };
+    if has_single_run && steps.iter().any(is_unproven) {
+        return " (too few runs to tell)".to_owned();
     }
     let mut remarks = Vec::new();
     for (significance, remark) in [
@@ -90,6 +100,36 @@ fn reservation(steps: &[Step]) -> String {
     if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join(", ")) }
 }
 
+/// A failure matters more than a missed limit.
 fn verdict(side: &Side<'_>) -> &'static str {
+    if side.has_failed() {
+        return Verdict::Fail.label();
+    }
     medians::verdict_in_a_word(&side.verdict, side.run().has_batcher())
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::SweepRuns;
+    use bench_sweep::analysis::compare::answers::changes;
+    use bench_sweep::examples::example;
+
+    use super::*;
+
+    fn with_messages(messages: &[f64]) -> SweepRuns {
+        let run = |(repetition, messages): (u32, &f64)| {
+            example(200, repetition).with(|run| run.metrics_mut().msgs_per_op = Some(*messages))
+        };
+        SweepRuns::from_rows(&Vec::from_iter((1..).zip(messages).map(run)))
+    }
+
+    #[test]
+    fn a_single_run_does_not_make_a_large_difference_noise() {
+        let before = with_messages(&[23.0, 23.7, 24.6]);
+        for (after, remark) in [(29.2, "(too few runs to tell)"), (23.8, "(both within the noise)")] {
+            let after = with_messages(&[after]);
+            let line = line(&changes(&before, &after, &[]).unwrap()).unwrap();
+            assert!(line.ends_with(remark), "{line}");
+        }
+    }
 }

@@ -122,10 +122,11 @@ impl fmt::Display for Answer {
 }
 
 /// The words for the judgements, in the order in which they are listed.
-const VERDICTS: [&str; 4] = ["passed", "undecided", "misses the limits", "failed"];
+const VERDICTS: [&str; 5] = ["passed", "undecided", "misses the limits", "failed", "rejected"];
 
-fn in_words(judgement: Judgement) -> &'static str {
-    match judgement {
+fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str {
+    match candidate.judgement {
+        _ if decision.has_only_rejected(candidate) => VERDICTS[4],
         Judgement::Passed => VERDICTS[0],
         Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => VERDICTS[1],
         Judgement::Missed => VERDICTS[2],
@@ -138,7 +139,7 @@ fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
     let candidates =
         decision.candidates().iter().filter(|candidate| candidate.assessed.series == series.name);
     let verdicts: Vec<(f64, &str)> =
-        candidates.map(|candidate| (candidate.assessed.x, in_words(candidate.judgement))).collect();
+        candidates.map(|candidate| (candidate.assessed.x, in_words(candidate, decision))).collect();
     // "gossip: passed at fanout 2–3", but "hub: passed at 50–100 ms".
     let axis = match series.axis {
         Parameter::BatchTimeout => String::new(),

@@ -28,6 +28,7 @@ pub mod slopes;
 pub mod standings;
 pub mod storm;
 pub mod unfinished;
+pub(crate) mod version;
 
 use bench_sweep::analysis::Warning;
 

@@ -66,12 +66,11 @@ fn remedy(remedy: &Remedy<'_>, decision: &Decision<'_>) -> String {
     format!("{} has {figures}{network}", witness.assessed.configuration())
 }
 
-/// Says how much of a missed latency is the network's, as the end of a sentence. If the runs would be too slow without any
+/// Says how many hops a value with a missed latency takes, as the end of a sentence. If the runs would be too slow without any
 /// waiting, further sentences say what must change.
 pub(super) fn network(Remedy { shortfall, route, needs_other_topology, .. }: &Remedy<'_>) -> String {
     let Some(route) = route else { return String::new() };
-    let figures =
-        format!(", with {} ms on the network for {}", route.network_ms, count(route.hops as usize, "hop"));
+    let figures = format!(", over {}", count(route.hops as usize, "hop"));
     let need = match route.hops {
         _ if *shortfall != Shortfall::Network => return figures,
         ..=1 => "a higher limit on latency",

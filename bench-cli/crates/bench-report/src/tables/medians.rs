@@ -120,7 +120,13 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
 fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
     let is_within =
         row.judgement == Judgement::WithinSoFar && row.is_single_reference && !row.has_unfit_design;
-    let verdict = if is_within { "1 run within".to_owned() } else { verdict_or_forecast(row, is_forecast) };
+    let verdict = if row.is_rejected {
+        "rejected".to_owned()
+    } else if is_within {
+        "1 run within".to_owned()
+    } else {
+        verdict_or_forecast(row, is_forecast)
+    };
     if has_star(row) { format!("{verdict} {STAR}") } else { verdict }
 }
 

@@ -220,7 +220,7 @@ pub(crate) fn in_words(
             };
             format!(
                 "{src} last sent {value} to {node} at {sent}. That message did not arrive, because {why}. {src} must keep \
-                 {value} for {node}, and send it again until {node} has answered."
+                 the value {value} for {node}, and send it again until {node} has answered."
             )
         }
         _ if *has_value || is_working_off_backlog(history, journal, (add, *since), message) => return None,

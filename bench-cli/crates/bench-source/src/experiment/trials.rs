@@ -205,6 +205,11 @@ impl Source {
         Ok(Comparison { changes: changes.collect(), wait_ms: short_baseline.wait_ms })
     }
 
+    /// Returns whether the search for the batch timeout has printed a short run of the source as it is written.
+    pub fn has_shown_figures(&self) -> bool {
+        self.first_figures.is_completed()
+    }
+
     /// Builds and runs the trials of `plan`. If the first fails, its error is the only result.
     fn run_trials(
         &self,
@@ -222,7 +227,10 @@ impl Source {
         let run_first = || {
             let result = self.figures(first_node.clone(), first_settings, clock);
             match &result {
-                Ok(figures) if shows_figures => errln!("as written, in a short run: {}", figures.describe()),
+                Ok(figures) if shows_figures => {
+                    self.first_figures
+                        .call_once(|| errln!("as written, in a short run: {}", figures.describe()));
+                }
                 Ok(_) => {}
                 Err(_) => has_first_failed.store(true, Ordering::Relaxed),
             }

@@ -21,6 +21,8 @@ mod standing;
 #[doc(hidden)]
 pub mod step;
 mod t_test;
+#[doc(hidden)]
+pub mod versions;
 
 #[doc(hidden)]
 pub use self::bytes::{BytesChange, compare_bytes};

@@ -4,6 +4,7 @@ use bench_runner::output::html::file_link;
 use maud::{Markup, PreEscaped, html};
 
 use crate::Picture;
+use crate::plot::versions;
 
 /// Plots at least this wide, in pixels, span the whole width of the page.
 const MIN_FULL_WIDTH: u32 = 1000;
@@ -17,7 +18,11 @@ pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
             @if embedded {
                 div class="picture" role="img" aria-label=(caption) { (PreEscaped(svg)) }
             }
-            figcaption { (caption) " (" (link("svg")) " · " (link("png")) ")" }
+            @if name == versions::NAME {
+                figcaption { (caption) ". " code { "bench-cli plot --versions" } " writes it to a file." }
+            } @else {
+                figcaption { (caption) " (" (link("svg")) " · " (link("png")) ")" }
+            }
         }
     }
 }

@@ -16,6 +16,7 @@ use maud::{Markup, PreEscaped, html};
 
 use super::location::Location;
 use super::{figure, runs, top};
+use crate::plot::{LATENCY_FIT, versions};
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::next_steps::Described;
@@ -33,14 +34,23 @@ const REFRESH_SECONDS: u32 = 3;
 /// Renders `report.html`. `answer` precedes the other recommendations.
 pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, answer: Option<&Answer>) -> String {
     let heading = heading(report.sweep.records);
-    let fit = top::fit_plot(report);
-    let others: Vec<&Picture> = report.pictures.iter().filter(|picture| Some(*picture) != fit).collect();
+    let of_versions = report.pictures.iter().find(|picture| picture.name == versions::NAME);
+    let has_skipped_lines = top::has_skipped_lines(conclusions);
+    let first_plot = if has_skipped_lines { of_versions } else { top::fit_plot(report) };
+    let mut others: Vec<&Picture> = report.pictures.iter().collect();
+    others.retain(|picture| ![first_plot, of_versions].contains(&Some(picture)));
+    if has_skipped_lines {
+        others.retain(|picture| !picture.name.contains(LATENCY_FIT));
+    }
+    let of_versions =
+        of_versions.filter(|_| !has_skipped_lines).map(|picture| figure::picture(picture, true));
     let (frontier, others): (Vec<&Picture>, Vec<&Picture>) =
         others.into_iter().partition(|picture| picture.name.ends_with(FRONTIER));
     let forecast = conclusions.with_batcher();
     let rows = [report.sweep.records, forecast.map_or(&[], Conclusions::records)].concat();
     let sections = [
         ("failed", "Failed runs", failed(conclusions)),
+        ("versions", "Versions", of_versions),
         ("advice", "Recommendation", advice(report, conclusions, answer)),
         ("frontier", "Messages against latency", pictures(&frontier)),
         ("figures", "Measurements", Some(measurements(conclusions))),
@@ -57,7 +67,7 @@ pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>, answer: O
             @if let Some(done) = report.progress { (progress(done)) }
         }
         main {
-            (top::section(conclusions, answer, fit))
+            (top::section(conclusions, answer, first_plot))
             nav aria-label="Sections" {
                 @for (id, name, _) in present() { a href={ "#" (id) } { (name) } " " }
             }

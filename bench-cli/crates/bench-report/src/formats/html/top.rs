@@ -20,6 +20,11 @@ pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
     of_one_series.or_else(|| report.pictures.iter().find(|picture| picture.name.ends_with(LATENCY_FIT)))
 }
 
+/// Returns whether the sweep has no line because of `--answer-only`.
+pub(crate) fn has_skipped_lines(conclusions: &Conclusions<'_>) -> bool {
+    conclusions.runs().is_only_answer() && !fitted_lines::has_lines(conclusions.with_lines())
+}
+
 /// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
 pub(crate) fn section(
     conclusions: &Conclusions<'_>,
@@ -32,7 +37,7 @@ pub(crate) fn section(
     };
     let (lines, more) = fitted_lines::lines(conclusions.with_lines());
     html! {
-        section class="first" aria-label="Summary" {
+        section class=[plot.map(|_| "first")] aria-label="Summary" {
             div {
                 @for line in &recommendations {
                     @match line {
@@ -46,6 +51,9 @@ pub(crate) fn section(
                     @if let Some(cause) = cause { p { "Why: " (prose(&cause)) "." } }
                 }
                 @if let Some(more) = more { p { (more) } }
+                @if has_skipped_lines(conclusions) {
+                    p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
+                }
             }
             @if let Some(plot) = plot { (figure::picture(plot, true)) }
         }

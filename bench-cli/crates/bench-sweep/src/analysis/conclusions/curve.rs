@@ -47,6 +47,8 @@ pub struct RowVerdict {
     pub has_unfit_design: bool,
     /// Whether it is the source's own value, and has a single run beside the answer.
     pub is_single_reference: bool,
+    /// Whether a check has rejected it, although its runs alone leave it undecided.
+    pub is_rejected: bool,
 }
 
 impl RowVerdict {
@@ -56,6 +58,7 @@ impl RowVerdict {
         is_recommended: false,
         has_unfit_design: false,
         is_single_reference: false,
+        is_rejected: false,
     };
 
     pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
@@ -67,6 +70,7 @@ impl RowVerdict {
         RowVerdict {
             judgement: candidate.judgement,
             has_unfit_design: candidate.has_unfit_design,
+            is_rejected: decision.has_only_rejected(candidate),
             is_single_reference: candidate.runs.len() == 1
                 && written.is_some_and(|written| written.is(candidate)),
             missed: MetricDef::ALL.iter().copied().filter(|metric| missed.contains(metric)).collect(),

@@ -150,6 +150,12 @@ impl<'a> Decision<'a> {
         }
     }
 
+    /// Returns whether a check has rejected `candidate`, which its runs alone leave undecided.
+    pub fn has_only_rejected(&self, candidate: &Candidate<'_>) -> bool {
+        candidate.judgement.verdict() == Verdict::Unclear
+            && self.rejections().iter().any(|rejection| rejection.candidate.is(candidate))
+    }
+
     /// Returns the better configurations that fresh runs did not confirm.
     pub fn rejections(&self) -> &[Rejection<'a>] {
         &self.rejections
@@ -249,7 +255,8 @@ impl<'a> Decision<'a> {
         }
         let contender = &self.candidates[self.contender?];
         let is_recommended = self.recommendation().is_some_and(|answer| answer.best.is(contender));
-        (!is_recommended && contender.failure.is_none()).then_some(contender)
+        (!is_recommended && contender.failure.is_none() && !self.has_only_rejected(contender))
+            .then_some(contender)
     }
 
     /// Returns a listed configuration that passes with fewer messages than the confirmed one, which the search did not check

@@ -134,7 +134,7 @@ impl<'a> Conclusions<'a> {
         Conclusions {
             runs,
             limits: view.limits.iter().map(|limits| limits.at(settings.clone())).collect(),
-            warnings: Warning::all(&series, &fits),
+            warnings: Warning::all(&series, &fits, !runs.is_only_answer()),
             by_default_axis: series.clone(),
             series,
             on_words: None,

@@ -208,6 +208,11 @@ impl SweepRuns {
         self.forecasts.iter().find_map(|forecast| forecast.of_design(design))
     }
 
+    /// Returns whether the listed values were skipped at the user's request.
+    pub fn is_only_answer(&self) -> bool {
+        self.gaps.abridged == Some(Abridged::OnRequest)
+    }
+
     /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
     pub fn or_simulated(&self) -> &SweepRuns {
         self.simulated.as_deref().filter(|_| self.grid.is_empty()).unwrap_or(self)

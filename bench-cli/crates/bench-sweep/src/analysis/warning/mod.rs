@@ -41,8 +41,13 @@ impl fmt::Display for Warning {
 }
 
 impl Warning {
-    /// Returns all warnings, in this order: lost values, timing problems, bad fits, missing fits.
-    pub(super) fn all(series: &[Series<'_>], curves: &[(&Series<'_>, &Fits)]) -> Vec<Warning> {
+    /// Returns all warnings, in this order: lost values, timing problems, bad fits, missing fits. The last are
+    /// only for a sweep that `wants_lines`.
+    pub(super) fn all(
+        series: &[Series<'_>],
+        curves: &[(&Series<'_>, &Fits)],
+        wants_lines: bool,
+    ) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
         warnings.extend(Warning::of_nodes(series));
@@ -63,7 +68,7 @@ impl Warning {
         }
         // The fits of all quantiles usually fail for the same reason.
         missing.dedup();
-        if !Series::are_alternatives(series) && !series.iter().all(Series::is_as_it_is) {
+        if wants_lines && !Series::are_alternatives(series) && !series.iter().all(Series::is_as_it_is) {
             warnings.extend(missing);
         }
         warnings
