@@ -27,13 +27,18 @@ const NOT_RUN: [(&str, &str); 5] = [
 ];
 
 /// The limits of the challenges for three nodes, with which a node that does not batch still has too many messages.
-const SMALL_LIMITS: [(&str, &str); 2] = [
-    ("--challenge 3e", "--max-msgs-per-op 1 --max-latency 850ms"),
-    ("--challenge 3d,3e", "--max-msgs-per-op 1.5 --max-latency 400ms"),
-];
+const SMALL_LIMITS: [(&str, &str); 1] = [("--challenge 3e", "--max-msgs-per-op 1 --max-latency 850ms")];
 
 /// Stands in for Maelstrom, whose flags and files `bench-cli test` shares.
 const MAELSTROM: &str = "#!/bin/sh\nshift\nexec bench-cli test --no-plots --recovery 2 --seed 1 \"$@\"\n";
+
+/// The machine of a test may have none.
+const GIT_USER: [(&str, &str); 4] = [
+    ("GIT_AUTHOR_NAME", "A reader"),
+    ("GIT_AUTHOR_EMAIL", "reader@example.org"),
+    ("GIT_COMMITTER_NAME", "A reader"),
+    ("GIT_COMMITTER_EMAIL", "reader@example.org"),
+];
 
 /// Gives a sweep a small cluster and short runs. It keeps its look, its probes and its listed timeouts.
 fn in_small(command: &str, limits: &[(&str, &str)]) -> String {
@@ -137,9 +142,10 @@ fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
     path.push(":");
     path.push(tools());
     let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
+    let mut current = folder.path().to_owned();
     for Example { diff, commands, shown } in examples(&read(page)) {
         if !diff.is_empty() {
-            let file = folder.path().join("main.go");
+            let file = current.join("main.go");
             let source = fs::read_to_string(&file).unwrap();
             fs::write(&file, patched(&source, &diff)).unwrap();
         }
@@ -148,8 +154,12 @@ fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
             if NOT_RUN.iter().any(|(begin, _)| command.starts_with(begin)) {
                 continue;
             }
+            if let Some(subfolder) = command.strip_prefix("cd ") {
+                current.push(subfolder);
+                continue;
+            }
             let mut shell = Command::new("sh");
-            shell.args(["-c", &in_small(command, limits)]).current_dir(folder.path());
+            shell.args(["-c", &in_small(command, limits)]).current_dir(&current).envs(GIT_USER);
             let output = shell.env("PATH", &path).env_remove("MAELSTROM").output().unwrap();
             let said = stdout(&output) + &stderr(&output);
             let status =
