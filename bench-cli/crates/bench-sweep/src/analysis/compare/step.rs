@@ -45,11 +45,8 @@ impl Step {
             metrics.iter().filter_map(|metric| Step::new(*metric, change, threshold, level)).collect();
         let Some(stretch) = stretch(change) else { return steps };
         let is_near = stretch.max(1.0 / stretch) <= MAX_SEARCH_SPREAD;
-        // A design that allows a far longer timeout at the same latency is better.
-        let is_trade = Step::new(Metric::P50, change, threshold, level).is_some_and(|median| {
-            median.significance == Significance::BeyondNoise
-                && (median.after > median.before) == (stretch > 1.0)
-        });
+        let median = Step::new(Metric::P50, change, threshold, level);
+        let is_trade = median.is_some_and(|median| median.pays_for(stretch, change, threshold));
         let is_same_design = [Metric::MsgsPerOp, Metric::P50]
             .iter()
             .all(|metric| is_alike_at_control(*metric, change, threshold).unwrap_or(false));
@@ -83,6 +80,16 @@ impl Step {
             None => Significance::Unknown,
         };
         Some(Step { metric, before, after, significance, upper_bound: test.map(TTest::upper_bound) })
+    }
+
+    /// Returns whether this step of the median is the price of a timeout that is `stretch` times as long. A design that
+    /// allows a far longer timeout at about the same latency is better.
+    fn pays_for(&self, stretch: f64, change: &Change<'_>, threshold: f64) -> bool {
+        let follows =
+            self.significance == Significance::BeyondNoise && (self.after > self.before) == (stretch > 1.0);
+        let is_slight = (self.after / self.before).ln().abs() < stretch.ln().abs() / 2.0;
+        let is_other_design = is_alike_at_control(self.metric, change, threshold) == Some(false);
+        follows && !(is_slight && is_other_design)
     }
 
     /// Returns whether the ratio of the two sides is between 1 and `factor`, or beyond `factor` only by noise.
@@ -202,5 +209,24 @@ mod tests {
             };
             assert_eq!(change.steps(&[Metric::MsgsPerOp], NEGLIGIBLE)[0].significance, expected);
         }
+    }
+
+    /// The figures are those of a tutorial's tree, and of the same node as a star.
+    #[test]
+    fn fewer_hops_are_a_gain_although_the_answer_is_a_little_slower() {
+        let limits = Limits::default();
+        let sweeps =
+            [(215, 3.25, 818.0), (630, 1.4, 906.0), (200, 3.41, 725.0), (200, 3.37, 282.0)].map(runs);
+        let [before, after, tree, star] =
+            sweeps.each_ref().map(|sweep| Answer::new(sweep, &limits).unwrap().side);
+        let change = Change {
+            limits,
+            basis: Basis::Answers,
+            before,
+            after,
+            control: Some([tree, star]),
+            has_harder_check: false,
+        };
+        assert_eq!(change.steps(&[Metric::MsgsPerOp], NEGLIGIBLE)[0].significance, BeyondNoise);
     }
 }
