@@ -15,8 +15,8 @@ pub(crate) mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;
 #[doc(hidden)]
-#[doc(hidden)]
 pub mod termination;
+#[doc(hidden)]
 pub mod verdict;
 
 use std::fs::File;
