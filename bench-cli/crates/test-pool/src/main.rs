@@ -42,7 +42,8 @@ struct Flags {
     #[arg(long, conflicts_with = "only")]
     record: bool,
     /// End a test that has run for this many seconds
-    #[arg(long, default_value_t = 900)]
+    // The slowest tests share their core from the pool's start almost to its end.
+    #[arg(long, default_value_t = 1800)]
     timeout: u64,
     /// The `cargo test` command that selects the packages and targets
     #[arg(last = true, required = true)]
