@@ -189,32 +189,14 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     }
     let of_versions = args.draw_versions(&versions)?;
     let sweeps = if versions.with_rows.is_empty() { &named } else { &versions.with_rows };
-    let is_gate = args.fail_if.given() || args.fail_on_regression;
-    match (sweeps.as_slice(), of_versions) {
-        ([_], Some(svg)) if !is_gate && (args.output.is_some() || versions.with_rows.is_empty()) => {
-            write_only_versions(args, &versions, &svg).map(|()| ExitCode::SUCCESS)
-        }
-        ([one], _) => plot_one(args, one),
-        (several, of_versions) => compare_all(args, several, of_versions),
+    match sweeps.as_slice() {
+        [one] => plot_one(args, one, of_versions),
+        several => compare_all(args, several, of_versions),
     }
 }
 
-/// Writes the figure of versions of which at most one has rows, so that there is nothing to compare.
-fn write_only_versions(args: &PlotArgs, versions: &Versions, svg: &str) -> anyhow::Result<()> {
-    args.output.as_deref().map_or(Ok(()), plot::check_output)?;
-    if args.formats.has_markdown() && !versions.with_rows.is_empty() {
-        let sweeps = Sweeps::read(&versions.with_rows, args.limits.given())?;
-        let combined = sweeps.combine(View::new(&sweeps.limits()));
-        out!("{}", markdown::comparison::designs(&combined, &args.paper.rename));
-    }
-    let latest = versions.all.last().context("no sweep is given")?;
-    let file = args.output.clone().unwrap_or_else(|| latest.join(COMPARISON));
-    write_picture(svg, &file)?;
-    errln!("drew {}", file.display());
-    Ok(())
-}
-
-fn plot_one(args: &PlotArgs, path: &Path) -> anyhow::Result<ExitCode> {
+/// The figure `of_versions` replaces the plot that `-o` writes.
+fn plot_one(args: &PlotArgs, path: &Path, of_versions: Option<String>) -> anyhow::Result<ExitCode> {
     ensure!(
         !args.fail_on_regression && !args.subset.subset,
         UsageError::new("--fail-on-regression and --subset compare sweeps; give the CSV of a second one")
@@ -234,10 +216,10 @@ fn plot_one(args: &PlotArgs, path: &Path) -> anyhow::Result<ExitCode> {
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     let runs = SweepRuns::read(&stored);
     let Some(answer) = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| sweep) else {
-        return redraw(args, &stored, &runs, own_axis, page).map(|()| ExitCode::SUCCESS);
+        return redraw(args, &stored, &runs, own_axis, page, of_versions).map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
-        redraw(args, &stored, &runs, own_axis, page)?;
+        redraw(args, &stored, &runs, own_axis, page, of_versions)?;
     }
     if args.formats.has_markdown() {
         errln!("{}", gate::text(&answer).trim_end());
@@ -254,6 +236,7 @@ fn redraw(
     runs: &SweepRuns,
     own_axis: Option<Parameter>,
     page: Page,
+    of_versions: Option<String>,
 ) -> anyhow::Result<()> {
     let outputs = Outputs::next_to(csv);
     let axis = args.axis.resolve(records.iter().map(|record| &record.run))?.or(own_axis);
@@ -286,7 +269,11 @@ fn redraw(
     );
     match &args.output {
         Some(file) => {
-            write_picture(&figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?, file)?;
+            let svg = match of_versions {
+                Some(svg) => svg,
+                None => figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?,
+            };
+            write_picture(&svg, file)?;
             if !is_table {
                 outln!("drew {}", file.display());
             }
