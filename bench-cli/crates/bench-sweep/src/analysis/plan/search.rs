@@ -261,18 +261,24 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns whether several checks behind a batcher were far slower than the runs that led to them. Requests then queue
-    /// in the node while its replies wait, which no line predicts.
+    /// Returns whether several checks behind a batcher were too slow, and one of them by far. Requests then queue in the
+    /// node while its replies wait, which no line predicts.
     pub(super) fn is_starving(&self) -> bool {
-        let is_far_too_slow = |record: &RunRecord| {
-            record.has_failed()
-                || Sample::whole(record)
-                    .missed(&self.limits, CLEAR_MISS)
-                    .iter()
-                    .any(|metric| metric.is_latency())
-        };
-        let starved = self.checks().into_iter().filter(|check| check.runs.iter().any(is_far_too_slow));
-        self.design.batcher && starved.count() >= MAX_FAILED_CHECKS
+        // The runs after a check's first miss depend on how many ran at a time.
+        let first_misses: Vec<&RunRecord> = self
+            .checks()
+            .into_iter()
+            .filter_map(|check| in_order(&check.runs).into_iter().find(|run| self.is_too_slow(run, 1.0)))
+            .collect();
+        self.design.batcher
+            && first_misses.len() >= MAX_FAILED_CHECKS
+            && first_misses.iter().any(|run| self.is_too_slow(run, CLEAR_MISS))
+    }
+
+    /// Returns whether `run` has failed, or exceeds a limit on latency by `factor`.
+    fn is_too_slow(&self, run: &RunRecord, factor: f64) -> bool {
+        run.has_failed()
+            || Sample::whole(run).missed(&self.limits, factor).iter().any(|metric| metric.is_latency())
     }
 
     /// Returns the line through `known`, without the timeouts that are unsafe for other reasons than their figures.

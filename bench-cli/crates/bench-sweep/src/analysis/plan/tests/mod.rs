@@ -102,6 +102,31 @@ fn a_node_that_fails_every_fresh_run_gets_two_checks() {
     assert!(sweep.attempts.forecasts[0].grid().is_empty(), "{:?}", sweep.waves);
 }
 
+/// Forecasts [`unbatched`], whose whole runs behind a batcher follow `model`.
+fn forecast_with_whole_runs(model: Model) -> Sweep {
+    Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
+        let is_fresh = run.has_batcher() && run.settings.time_limit.as_secs() == 20;
+        if is_fresh { quiet(model)(run) } else { unbatched(run) }
+    })
+}
+
+#[test]
+fn a_node_that_starves_behind_the_batcher_gets_no_forecast_and_no_line() {
+    // As for a node with 50 workers: the first check misses narrowly, and a shorter timeout is far worse.
+    let sweep =
+        forecast_with_whole_runs(|ms| (3000.0 / (ms + 50.0), if ms >= 180.0 { 1100.0 } else { 2100.0 }));
+    let forecast = &sweep.attempts.forecasts[0];
+    assert!(forecast.checks.len() == 2 && forecast.grid().is_empty(), "{:?}", sweep.waves);
+    assert_eq!(sweep.answer_ms(), None);
+}
+
+#[test]
+fn a_node_that_is_only_slower_in_whole_runs_still_gets_a_forecast() {
+    let sweep = forecast_with_whole_runs(|ms| (3000.0 / (ms + 50.0), 550.0 + 2.5 * ms));
+    assert!(sweep.attempts.forecasts[0].checks.len() > 1, "{:?}", sweep.waves);
+    assert!(sweep.answer_ms().is_some_and(|ms| ms < 180), "{:?}", sweep.waves);
+}
+
 #[test]
 fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&quiet(|_| (12.0, 300.0)));
