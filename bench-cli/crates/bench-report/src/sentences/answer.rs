@@ -6,17 +6,18 @@ use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::conclusions::{
-    Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Objection, Partitioned, Recommendation, Rejection,
+    Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Partitioned, Recommendation,
 };
 use bench_sweep::analysis::passing::Judgement;
 use bench_sweep::analysis::plan::{Abridged, Proposal};
-use bench_sweep::analysis::runs::{Cuts, FailureKind, Searcher};
+use bench_sweep::analysis::runs::{Cuts, Searcher};
 use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::{distinct, first_names};
+use bench_sweep::spec::names::first_names;
 use bench_sweep::spec::{Parameter, RunSpec};
 
 use super::no_answer::{no_answer, obstacle, timeouts_tried};
+use super::rejections::{broken_by_patch, failures_of_search, rejection, too_tight};
 use super::{cause, forecast, storm, unfinished};
 
 /// The most recommendations, over all limits and scenarios.
@@ -271,66 +272,6 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
         lines.extend(failure_with_partitions(partitioned, title));
     }
     lines
-}
-
-fn rejection(Rejection { candidate, fresh_runs, objection }: &Rejection<'_>) -> String {
-    let fresh = count(*fresh_runs, "fresh run");
-    let why = match *objection {
-        Objection::Failed(runs) => format!("{runs} of {fresh} failed"),
-        Objection::Missed { runs, metric, highest } => {
-            let up_to = if runs > 1 { "up to " } else { "" };
-            format!("{runs} of {fresh} had a {} of {up_to}{}", metric.label, metric.show(highest))
-        }
-        Objection::TooClose => format!("its {fresh} came too close to a limit"),
-    };
-    format!("{} was rejected: {why}.", values(candidate.run()))
-}
-
-/// Names the values that fail with partitions, where the source as it is written does not.
-fn broken_by_patch(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
-    let failed = conclusions.runs().failures_of_patches(decision.candidates().first()?.run());
-    let places = distinct(failed.iter().map(|record| values(&record.run))).join(" and ");
-    let what = if failed.first()?.has_lost_values() { "lose values" } else { "fail" };
-    let cuts = Cuts::describe(&failed[0].run);
-    Some(format!(
-        "Rejected: {places}, which would make the node {what} with {cuts}. As it is written, it does not."
-    ))
-}
-
-fn too_tight(candidate: &Candidate<'_>) -> String {
-    format!(
-        "{} passes with {:.2} msgs/op, but is too close to a limit to recommend.",
-        values(candidate.run()),
-        candidate.messages()
-    )
-}
-
-/// Names the configurations at which the search has seen the node fail, which may be a bug at any value.
-fn failures_of_search(
-    decision: &Decision<'_>,
-    recommended: &Recommendation<'_>,
-    conclusions: &Conclusions<'_>,
-) -> Option<String> {
-    let failed: Vec<&RunRecord> = conclusions
-        .failures()
-        .iter()
-        .filter(|failure| {
-            failure.kind == FailureKind::Explored && failure.attempt.design == conclusions.runs().design
-        })
-        .map(|failure| failure.attempt.record)
-        .filter(|record| *record.settings() == recommended.run().settings)
-        .filter(|record| {
-            decision.candidates().iter().any(|other| other.run().values() == record.run.values())
-        })
-        .collect();
-    failures_at(&failed)
-}
-
-/// Says at which values the node fails, if any run has `failed`.
-pub(super) fn failures_at(failed: &[&RunRecord]) -> Option<String> {
-    let places = distinct(failed.iter().map(|record| values(&record.run)));
-    let what = if failed.iter().any(|record| record.has_lost_values()) { "loses values" } else { "fails" };
-    (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
 }
 
 pub fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>, title: &str) -> Vec<Line> {

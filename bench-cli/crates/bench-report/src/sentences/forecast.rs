@@ -7,7 +7,8 @@ use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 
-use super::answer::{Line, failures_at, latencies, values};
+use super::answer::{Line, latencies, values};
+use super::rejections::failures_at;
 use super::{cause, no_answer};
 
 /// Finds the configuration that the node's source has.

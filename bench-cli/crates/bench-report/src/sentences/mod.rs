@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`answer`] | the value to use, and its evidence |
 //! | `no_answer` | why no value is recommended |
+//! | `rejections` | why other values than the answer are not recommended |
 //! | `cause` | the habit of the node that its messages prove |
 //! | [`forecast`] | what a node without a timeout needs, and what a batcher or a tree would give |
 //! | [`findings`] | the answer again, with the verdict on each configuration |
@@ -24,6 +25,7 @@ pub(crate) mod fitted_lines;
 pub mod forecast;
 pub mod next_steps;
 mod no_answer;
+mod rejections;
 pub mod slopes;
 pub mod standings;
 pub mod storm;
