@@ -264,7 +264,9 @@ impl<'a> LatencyPanel<'a> {
 
     /// Lays out the other symbols within `width` pixels, and names the limits that lie `above` the chart.
     fn symbols(&self, recommended: &[Recommended], above: &[LimitLine], width: i32) -> Vec<KeyRow> {
-        let mut entries = self.strip.key();
+        let verdicts = self.strip.key();
+        let mut entries: Vec<(KeySymbol, &str)> =
+            verdicts.iter().map(|(symbol, text)| (*symbol, text.as_str())).collect();
         let has_hollow = self
             .curves
             .iter()

@@ -2,8 +2,9 @@
 
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::advice::Verdict;
-use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::analysis::conclusions::{Curve, RowVerdict};
 use bench_sweep::spec::Limits;
+use bench_sweep::spec::names::distinct;
 
 use super::canvas::{Canvas, Position, RADIUS, regular, text_width};
 use super::chart::Chart;
@@ -11,6 +12,7 @@ use super::key::KeySymbol;
 use super::recommended::{LABEL_SIZE, Recommended};
 use super::shapes;
 use super::style::{self, INK, Look, MUTED};
+use crate::tables::medians::instead_of_undecided;
 
 /// The height of the row of one set of limits, in pixels.
 const ROW: i32 = 18;
@@ -20,11 +22,31 @@ const BELOW_LABELS: i32 = 38;
 /// What is marked along the axis of one series.
 pub(super) struct Strip<'a> {
     /// For each set of limits, its name and the verdict at each x.
-    rows: Vec<(&'static str, Vec<(f64, Verdict)>)>,
+    rows: Vec<(&'static str, Vec<Mark>)>,
     stars: Vec<&'a Recommended>,
     /// The x of the source as it is written, with its label.
     own: Option<(f64, String)>,
-    is_forecast: bool,
+}
+
+/// The verdict at one x.
+struct Mark {
+    x: f64,
+    symbol: Verdict,
+    /// What the legend calls it.
+    meaning: &'static str,
+}
+
+impl Mark {
+    fn new(x: f64, verdict: &RowVerdict, is_forecast: bool) -> Mark {
+        let meaning = match verdict.verdict() {
+            Verdict::Pass if is_forecast => "would pass",
+            Verdict::Pass => "passes",
+            Verdict::Unclear => instead_of_undecided(verdict).unwrap_or("undecided"),
+            Verdict::Fail => "misses or fails",
+        };
+        let symbol = if verdict.is_rejected { Verdict::Fail } else { verdict.verdict() };
+        Mark { x, symbol, meaning }
+    }
 }
 
 impl<'a> Strip<'a> {
@@ -36,7 +58,10 @@ impl<'a> Strip<'a> {
         recommended: &'a [Recommended],
     ) -> Strip<'a> {
         let row = |(index, limits): (usize, &Limits)| {
-            let verdicts = curve.rows().iter().map(|row| (row.point.x, row.verdicts[index].verdict()));
+            let verdicts = curve
+                .rows()
+                .iter()
+                .map(|row| Mark::new(row.point.x, &row.verdicts[index], series.is_forecast()));
             (limits.goal().challenge.unwrap_or("limits"), verdicts.collect())
         };
         let own = |record| Some((series.x(record)?, format!("your {}", series.axis.label(&record.run))));
@@ -44,7 +69,6 @@ impl<'a> Strip<'a> {
             rows: limits.iter().enumerate().map(row).collect(),
             stars: recommended.iter().filter(|one| one.series == series.name).collect(),
             own: curve.as_written().and_then(own),
-            is_forecast: series.is_forecast(),
         }
     }
 
@@ -54,15 +78,16 @@ impl<'a> Strip<'a> {
     }
 
     /// Returns the legend's entries for the verdicts that occur.
-    pub(super) fn key(&self) -> Vec<(KeySymbol, &'static str)> {
-        let occurs = |verdict| self.rows.iter().flat_map(|(_, row)| row).any(|(_, own)| *own == verdict);
-        let all = [
-            (Verdict::Pass, if self.is_forecast { "would pass" } else { "passes" }),
-            (Verdict::Unclear, "undecided"),
-            (Verdict::Fail, "misses or fails"),
-        ];
-        let entries = all.into_iter().filter(|(verdict, _)| occurs(*verdict));
-        entries.map(|(verdict, text)| (KeySymbol::Verdict(verdict), text)).collect()
+    pub(super) fn key(&self) -> Vec<(KeySymbol, String)> {
+        let mut entries = Vec::new();
+        for symbol in [Verdict::Pass, Verdict::Unclear, Verdict::Fail] {
+            let marks = self.rows.iter().flat_map(|(_, marks)| marks).filter(|mark| mark.symbol == symbol);
+            let meanings = distinct(marks.map(|mark| mark.meaning));
+            if !meanings.is_empty() {
+                entries.push((KeySymbol::Verdict(symbol), meanings.join(", ")));
+            }
+        }
+        entries
     }
 
     /// Draws a vertical line at each marked value. Call this first, so that the runs cover the lines.
@@ -91,15 +116,15 @@ impl<'a> Strip<'a> {
             chart.canvas.star(chart.position((one.x, bottom)));
             chart.draw(one.is_unclear.then(|| shapes::star_hole((one.x, bottom))));
         }
-        for (index, (name, verdicts)) in (0..).zip(&self.rows) {
+        for (index, (name, marks)) in (0..).zip(&self.rows) {
             let y = chart.axes.top + chart.axes.height + BELOW_LABELS + index * ROW;
             let left = chart.axes.left - 12 - text_width(name, regular(13)) as i32;
             chart.canvas.write((left, y), name, regular(13), INK);
             let ends = [chart.axes.left, chart.axes.left + chart.axes.width].map(|x| (x.into(), y.into()));
             chart.canvas.line(&ends, style::GRID, 1.0);
-            for &(x, verdict) in verdicts {
-                let at = (chart.position((x, bottom)).0, y.into());
-                symbol(chart.canvas, at, verdict);
+            for mark in marks {
+                let at = (chart.position((mark.x, bottom)).0, y.into());
+                symbol(chart.canvas, at, mark.symbol);
             }
         }
     }
@@ -113,6 +138,33 @@ pub(super) fn symbol(canvas: &mut Canvas, (x, y): Position, verdict: Verdict) {
             for arm in [-4.0, 4.0] {
                 canvas.line(&[(x - 4.0, y - arm), (x + 4.0, y + arm)], style::VERMILION, 1.8);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::passing::Judgement;
+
+    use super::*;
+
+    #[test]
+    fn a_mark_has_the_word_that_the_table_has() {
+        for (is_rejected, is_single_reference, expected) in [
+            (false, false, (Verdict::Unclear, "undecided")),
+            (false, true, (Verdict::Unclear, "1 run within")),
+            (true, false, (Verdict::Fail, "rejected")),
+        ] {
+            let verdict = RowVerdict {
+                judgement: Judgement::WithinSoFar,
+                missed: Vec::new(),
+                is_recommended: false,
+                has_unfit_design: false,
+                is_single_reference,
+                is_rejected,
+            };
+            let mark = Mark::new(200.0, &verdict, false);
+            assert_eq!((mark.symbol, mark.meaning), expected);
         }
     }
 }

@@ -117,16 +117,20 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
     }
 }
 
-fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
-    let is_within =
-        row.judgement == Judgement::WithinSoFar && row.is_single_reference && !row.has_unfit_design;
-    let verdict = if row.is_rejected {
-        "rejected".to_owned()
-    } else if is_within {
-        "1 run within".to_owned()
+/// Returns a better word than "undecided", if there is one.
+pub(crate) fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
+    if row.is_rejected {
+        Some("rejected")
+    } else if row.judgement == Judgement::WithinSoFar && row.is_single_reference && !row.has_unfit_design {
+        Some("1 run within")
     } else {
-        verdict_or_forecast(row, is_forecast)
-    };
+        None
+    }
+}
+
+fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
+    let verdict =
+        instead_of_undecided(row).map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
     if has_star(row) { format!("{verdict} {STAR}") } else { verdict }
 }
 
