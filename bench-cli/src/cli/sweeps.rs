@@ -90,7 +90,7 @@ impl Sweeps {
 }
 
 /// Labels each sweep with its folder's name, or with its full path if those names are not unique.
-fn labels(csvs: &[PathBuf]) -> Vec<String> {
+pub(super) fn labels(csvs: &[PathBuf]) -> Vec<String> {
     let folder = |path: &PathBuf| Some(path.parent()?.file_name()?.to_string_lossy().into_owned());
     let folders: Option<Vec<String>> = csvs.iter().map(folder).collect();
     let distinct = |names: &Vec<String>| names.iter().collect::<BTreeSet<_>>().len() == csvs.len();

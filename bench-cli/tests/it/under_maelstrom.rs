@@ -12,6 +12,7 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, called, fixtures, kill, stderr, stdout};
+use crate::source::says;
 
 const SWEEP: &str = "sweep --source . --challenge 3e --rate 50 --time-limit 6 --seed 1 --no-plots \
                      --answer-only --skip-preflight --out out";
@@ -151,6 +152,15 @@ fn ctrl_c_keeps_the_simulated_patch_and_the_next_version_is_compared_with_it() {
     let said = stop_at_maelstrom(&place);
     assert!(said.contains(&format!("since the last version: at {} ms, ", stored.proposed_ms)), "{said}");
     assert!(place.path("out.v1/answer/simulated/sweep.csv").exists());
+
+    let table = says(&place, "plot out --versions --format markdown -o all.svg", 0, "only simulated figures");
+    let figure = fs::read_to_string(place.path("all.svg")).unwrap();
+    for version in ["out.v1", "out"] {
+        assert!(table.contains(&format!("| {version} | {} ms |", stored.proposed_ms)), "{table}");
+        assert!(figure.contains(&format!(">{version}<")), "{figure}");
+    }
+    // A gate takes only Maelstrom's runs.
+    says(&place, "plot out --versions --fail-if unmet -o all.svg", 1, "error: ");
 }
 
 #[test]

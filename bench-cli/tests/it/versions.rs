@@ -167,6 +167,20 @@ fn saved(name: &str) -> Place {
     place
 }
 
+#[test]
+fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
+    let place = saved("storm");
+    copy_folder(&place.path("out"), &place.path("out.v1"));
+    // Equal code would be one version.
+    let digests = place.path("out.v1/source.toml");
+    fs::write(&digests, fs::read_to_string(&digests).unwrap().replace("main.go", "first.go")).unwrap();
+    says(&place, "plot out --versions --format json -o all.svg", 2, "-o draws only one file");
+    assert!(!place.path("all.svg").exists());
+    says(&place, "plot out --versions", 1, "drew out/comparison.svg");
+    let figure = fs::read_to_string(place.path("out/comparison.svg")).unwrap();
+    assert_eq!(figure.matches("no answer: stopped at").count(), 2, "{figure}");
+}
+
 /// `sweeps/cut-short` was written by f8b020d3.
 #[test]
 fn a_row_that_was_cut_short_still_proves_its_miss() {

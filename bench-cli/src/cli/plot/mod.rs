@@ -1,5 +1,7 @@
 //! `bench-cli plot`: redraws the plots of a sweep, or draws several together.
 
+mod versions;
+
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -12,15 +14,15 @@ use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, plot};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::{Goal, SweepRuns, View, conclude};
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::{csv_of, has_rows};
-use bench_sweep::campaign::sweep::versions::{History, read_named};
+use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use self::versions::{Figure, Versions};
 use super::compare::{CompareArgs, DifferencesFormat};
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
@@ -136,47 +138,13 @@ impl PlotArgs {
         Ok(vec![latest])
     }
 
-    /// Draws the figure of `versions`, unless there is only one, or `--plot` names another figure.
-    fn draw_versions(&self, versions: &Versions) -> anyhow::Result<Option<String>> {
-        if versions.all.len() < 2 || self.plot.is_some() {
-            return Ok(None);
-        }
-        let named = read_named(&versions.all);
-        let stored = named.last().and_then(|latest| latest.runs.spec.as_ref());
-        let given = self.limits.given();
-        let limits = match stored {
-            Some(spec) if !given.is_empty() => Goal::overlaid(&spec.limits, &given),
-            _ => given,
-        };
-        Ok(Some(plot::versions::draw(&named, &limits, &self.paper.rename, self.paper.page()?)))
+    fn format(&self) -> DifferencesFormat {
+        if self.formats.has_markdown() { DifferencesFormat::Markdown } else { DifferencesFormat::Text }
     }
-}
 
-/// The folders that `--versions` stands for, oldest first.
-#[derive(Default)]
-struct Versions {
-    all: Vec<PathBuf>,
-    /// Those that tables and curves can show.
-    with_rows: Vec<PathBuf>,
-}
-
-impl Versions {
-    /// Adds the versions of `sweep`, and says what those without rows lack.
-    fn add(&mut self, sweep: &Path) {
-        let all = History::read(&csv_of(sweep).with_file_name(""), true, None).distinct();
-        if all.len() == 1 {
-            errln!("note: {} has no other version; edit the node, and repeat its sweep", sweep.display());
-            self.with_rows.push(sweep.to_owned());
-        } else {
-            for version in &all {
-                if has_rows(version) {
-                    self.with_rows.push(version.clone());
-                } else if let Err(error) = StoredSweep::rows(version) {
-                    errln!("note: {error}");
-                }
-            }
-        }
-        self.all.extend(all);
+    /// Returns whether a gate or a file for programs is wanted. These take only the rows of `sweep.csv`.
+    fn needs_rows(&self) -> bool {
+        self.fail_if.given() || self.formats.has_json() || self.formats.has_benchmark()
     }
 }
 
@@ -187,16 +155,34 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     if args.versions {
         named.iter().for_each(|sweep| versions.add(sweep));
     }
-    let of_versions = args.draw_versions(&versions)?;
+    let figure = versions.draw(args)?;
     let sweeps = if versions.with_rows.is_empty() { &named } else { &versions.with_rows };
-    match sweeps.as_slice() {
-        [one] => plot_one(args, one, of_versions),
-        several => compare_all(args, several, of_versions),
+    let [sweep] = sweeps.as_slice() else { return compare_all(args, sweeps, figure) };
+    ensure_flags_suit_one_sweep(args)?;
+    let Some(figure) = figure else { return plot_one(args, sweep, OutputFile::Unwritten) };
+
+    // The figure comes first, since it also shows versions that have failed or have no rows.
+    write_comparison(args, &figure.svg, &csv_of(&figure.latest))?;
+    match versions.read_simulated(args)? {
+        Some(simulated) if !args.needs_rows() => {
+            if args.formats.has_markdown() {
+                let combined = simulated.combine(View::new(&simulated.limits()));
+                out!("{}", markdown::comparison::designs(&combined, &args.paper.rename));
+            }
+            Ok(ExitCode::SUCCESS)
+        }
+        _ => plot_one(args, sweep, OutputFile::HasVersions),
     }
 }
 
-/// The figure `of_versions` replaces the plot that `-o` writes.
-fn plot_one(args: &PlotArgs, path: &Path, of_versions: Option<String>) -> anyhow::Result<ExitCode> {
+/// The state of the file that `-o` names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OutputFile {
+    Unwritten,
+    HasVersions,
+}
+
+fn ensure_flags_suit_one_sweep(args: &PlotArgs) -> anyhow::Result<()> {
     ensure!(
         !args.fail_on_regression && !args.subset.subset,
         UsageError::new("--fail-on-regression and --subset compare sweeps; give the CSV of a second one")
@@ -206,6 +192,10 @@ fn plot_one(args: &PlotArgs, path: &Path, of_versions: Option<String>) -> anyhow
         args.output.is_none() || !args.formats.has_json() && !args.formats.has_benchmark(),
         UsageError::new("-o draws only one file, and cannot be used with --format json or benchmark")
     );
+    Ok(())
+}
+
+fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Result<ExitCode> {
     let page = args.paper.page()?;
     if args.paper.given() && args.formats.given() {
         errln!("warning: --format has no effect on figures for a paper; give it in a command of its own");
@@ -216,10 +206,10 @@ fn plot_one(args: &PlotArgs, path: &Path, of_versions: Option<String>) -> anyhow
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     let runs = SweepRuns::read(&stored);
     let Some(answer) = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| sweep) else {
-        return redraw(args, &stored, &runs, own_axis, page, of_versions).map(|()| ExitCode::SUCCESS);
+        return redraw(args, &stored, &runs, own_axis, page, output_file).map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
-        redraw(args, &stored, &runs, own_axis, page, of_versions)?;
+        redraw(args, &stored, &runs, own_axis, page, output_file)?;
     }
     if args.formats.has_markdown() {
         errln!("{}", gate::text(&answer).trim_end());
@@ -236,7 +226,7 @@ fn redraw(
     runs: &SweepRuns,
     own_axis: Option<Parameter>,
     page: Page,
-    of_versions: Option<String>,
+    output_file: OutputFile,
 ) -> anyhow::Result<()> {
     let outputs = Outputs::next_to(csv);
     let axis = args.axis.resolve(records.iter().map(|record| &record.run))?.or(own_axis);
@@ -268,12 +258,9 @@ fn redraw(
         csv.display()
     );
     match &args.output {
+        Some(_) if output_file == OutputFile::HasVersions => {}
         Some(file) => {
-            let svg = match of_versions {
-                Some(svg) => svg,
-                None => figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?,
-            };
-            write_picture(&svg, file)?;
+            write_picture(&figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?, file)?;
             if !is_table {
                 outln!("drew {}", file.display());
             }
@@ -292,7 +279,7 @@ fn redraw(
 
 /// Draws several sweeps together, names the best configuration of each, and compares those that have pairs. The
 /// figure `of_versions` replaces their curves.
-fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<String>) -> anyhow::Result<ExitCode> {
+fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<Figure>) -> anyhow::Result<ExitCode> {
     ensure!(
         !args.fail_if.given(),
         UsageError::new("--fail-if applies to one sweep; to gate several, use --fail-on-regression")
@@ -316,8 +303,7 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<String>) -
     let view = View { axis: axis.as_ref(), fit_range: args.formats.fit_range(), limits: &sweeps.limits() };
     let combined = sweeps.combine(view);
     let figures = Figures::from_combined(&combined, page, &args.paper.rename)?;
-    let format =
-        if args.formats.has_markdown() { DifferencesFormat::Markdown } else { DifferencesFormat::Text };
+    let format = args.format();
     let compared = CompareArgs {
         csvs: csvs.to_vec(),
         format,
@@ -337,25 +323,35 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<String>) -
     };
     let svg = match (&args.plot, of_versions) {
         (Some(name), _) => figures.draw(name)?,
-        (None, Some(svg)) => svg,
+        (None, Some(figure)) => figure.svg,
         (None, None) => figures.draw_comparison(&combined)?,
     };
-    let write =
-        |file: &Path| write_picture(&svg, file).map(|()| format.note(&format!("drew {}\n", file.display())));
     let last = csv_of(csvs.last().context("no sweep is given")?);
+    write_comparison(args, &svg, &last)?;
     match &args.output {
-        Some(file) => write(file)?,
+        Some(_) => {}
         None if args.paper.given() => {
             let folder = figures_folder(&Outputs::next_to(&last))?;
-            FIGURE_FORMATS
-                .iter()
-                .try_for_each(|format| write(&folder.join(COMPARISON).with_extension(format)))?;
             format.note(&draw_combined(&figures, &folder, &FIGURE_FORMATS)?);
         }
-        None => {
-            write(&last.with_file_name(COMPARISON))?;
-            format.note(&draw_combined(&figures, &last.with_file_name(""), &PICTURE_FORMATS)?);
-        }
+        None => format.note(&draw_combined(&figures, &last.with_file_name(""), &PICTURE_FORMATS)?),
     }
     Ok(outcome.map_or(ExitCode::SUCCESS, compare::Outcome::finish))
+}
+
+/// Writes a figure of several sweeps to the file of `-o`, or else next to `last_csv`.
+fn write_comparison(args: &PlotArgs, svg: &str, last_csv: &Path) -> anyhow::Result<()> {
+    let files = match &args.output {
+        Some(file) => vec![file.clone()],
+        None if args.paper.given() => {
+            let file = figures_folder(&Outputs::next_to(last_csv))?.join(COMPARISON);
+            FIGURE_FORMATS.iter().map(|format| file.with_extension(format)).collect()
+        }
+        None => vec![last_csv.with_file_name(COMPARISON)],
+    };
+    for file in files {
+        write_picture(svg, &file)?;
+        args.format().note(&format!("drew {}\n", file.display()));
+    }
+    Ok(())
 }
