@@ -43,8 +43,11 @@ impl<'a> Planner<'a> {
                     self.search_from_probes(&search, None)?.is_none_or(|found| found.is_confirmed);
             }
             self.searched.push(Design::BATCHER);
-            // Without an answer, the line shows why there is none.
-            if !is_confirmed && !self.is_forecast_futile() {
+            if !is_confirmed {
+                if self.is_forecast_futile() {
+                    return Ok(());
+                }
+                // Without an answer, the line shows why there is none.
                 self.measure_forecast(&self.line_spec(&spec)?)?;
             }
         } else {

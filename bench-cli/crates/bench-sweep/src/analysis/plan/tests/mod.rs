@@ -9,6 +9,7 @@ use bench_runner::options::engine::EngineKind;
 
 use self::models::{Model, go_node, measure, with_lost_values};
 use self::rows::Sweep;
+use super::check::FRESH_RUNS;
 use super::{Abridged, Missing, plan};
 use crate::analysis::runs::Purpose;
 use crate::record::{Distribution, RunRecord};
@@ -102,27 +103,39 @@ fn a_node_that_fails_every_fresh_run_gets_two_checks() {
     assert!(sweep.attempts.forecasts[0].grid().is_empty(), "{:?}", sweep.waves);
 }
 
-/// Forecasts [`unbatched`], whose whole runs behind a batcher follow `model`.
-fn forecast_with_whole_runs(model: Model) -> Sweep {
-    Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
+/// Forecasts [`unbatched`], whose whole runs behind a batcher are those of `whole_run`.
+fn forecast_with_whole_runs(whole_run: rows::Measure<'_>) -> Sweep {
+    let measure = |run: RunSpec| {
         let is_fresh = run.has_batcher() && run.settings.time_limit.as_secs() == 20;
-        if is_fresh { quiet(model)(run) } else { unbatched(run) }
-    })
+        if is_fresh { whole_run(run) } else { unbatched(run) }
+    };
+    let mut sweep = Sweep::new(None, 1, EngineKind::Simulated);
+    // As in a real sweep, a check that misses ends before its runs with partitions.
+    while sweep.step(FRESH_RUNS as usize, &measure) {}
+    sweep
+}
+
+/// As for a node with 50 workers: the first check misses narrowly, and a shorter timeout is far worse.
+fn starving(run: RunSpec) -> RunRecord {
+    let model: Model = match (run.batch_timeout_ms(), run.repetition) {
+        (Some(180..), 2) => |ms| (3000.0 / (ms + 50.0), 820.0),
+        (Some(180..), _) => |ms| (3000.0 / (ms + 50.0), 1100.0),
+        _ => |ms| (3000.0 / (ms + 50.0), 2100.0),
+    };
+    quiet(model)(run)
 }
 
 #[test]
-fn a_node_that_starves_behind_the_batcher_gets_no_forecast_and_no_line() {
-    // As for a node with 50 workers: the first check misses narrowly, and a shorter timeout is far worse.
-    let sweep =
-        forecast_with_whole_runs(|ms| (3000.0 / (ms + 50.0), if ms >= 180.0 { 1100.0 } else { 2100.0 }));
+fn a_node_that_starves_behind_the_batcher_gets_two_checks_and_nothing_more() {
+    let sweep = forecast_with_whole_runs(&starving);
     let forecast = &sweep.attempts.forecasts[0];
-    assert!(forecast.checks.len() == 2 && forecast.grid().is_empty(), "{:?}", sweep.waves);
-    assert_eq!(sweep.answer_ms(), None);
+    assert_eq!((forecast.checks.len(), sweep.answer_ms()), (2, None), "{:?}", sweep.waves);
+    assert!(forecast.grid().is_empty() && !forecast.has_run_with_partitions(), "{:?}", sweep.waves);
 }
 
 #[test]
 fn a_node_that_is_only_slower_in_whole_runs_still_gets_a_forecast() {
-    let sweep = forecast_with_whole_runs(|ms| (3000.0 / (ms + 50.0), 550.0 + 2.5 * ms));
+    let sweep = forecast_with_whole_runs(&quiet(|ms| (3000.0 / (ms + 50.0), 550.0 + 2.5 * ms)));
     assert!(sweep.attempts.forecasts[0].checks.len() > 1, "{:?}", sweep.waves);
     assert!(sweep.answer_ms().is_some_and(|ms| ms < 180), "{:?}", sweep.waves);
 }
