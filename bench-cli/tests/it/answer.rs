@@ -5,6 +5,8 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
+use bench_sweep::record::Status;
+
 use crate::common::built::edited_go_program;
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
@@ -36,6 +38,22 @@ fn flood(edits: &[(&str, &str)]) -> Place {
 
 fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The checker overlooks a loss unless the node with the last read lacks the value.
+#[test]
+fn a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let statuses = ["n0", "n1"].map(|forgetful| {
+        let place = flood(&[("if !resends {", &format!("if me == {forgetful:?} {{"))]);
+        let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 120 --runs 3");
+        let said = unwrapped(&says(&place, &sweep, 0, ""));
+        assert!(said.contains("with partitions it loses values"), "{said}");
+        records(&place.path("out/answer/long-cut"))[0].measured.status
+    });
+    assert!(statuses.contains(&Status::Invalid) && statuses.contains(&Status::LostValues), "{statuses:?}");
 }
 
 #[test]

@@ -167,19 +167,14 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
             with_details(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
         }
         Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
-        // Our own runner can leave a valid run undecided, and then its findings say why.
-        Ok(metrics)
-            if metrics.validity != expected
-                && !(expected == Validity::Unknown && files.metrics().is_some()) =>
-        {
-            Outcome::failed(
-                Status::Unreadable,
-                format!(
-                    "exit status and results.edn contradict each other: {expected:?}, {:?}",
-                    metrics.validity
-                ),
-            )
-        }
+        // Our own runner's status also reflects its findings, and more of them in a replay. The sweep judges these itself.
+        Ok(metrics) if metrics.validity != expected && files.metrics().is_none() => Outcome::failed(
+            Status::Unreadable,
+            format!(
+                "exit status and results.edn contradict each other: {expected:?}, {:?}",
+                metrics.validity
+            ),
+        ),
         Ok(metrics) => from_metrics(metrics, files, settings),
     }
 }
